@@ -14,7 +14,7 @@ class AbsenceForm(forms.Form):
     """From when until when."""
 
     starts_at = MomentField(label="Away from")
-    ends_at = MomentField(label="Until", help_text="Why, is nobody's business.")
+    ends_at = MomentField(label="Until", help_text="You need not say why.")
 
 
 class DeputyForm(forms.Form):

@@ -44,7 +44,7 @@ class PeriodQuerySet(models.QuerySet["Period"]):
         return self.filter(models.Q(project_ids=[]) | models.Q(project_ids__overlap=seen))
 
     def told_to(self, user: "User") -> "PeriodQuerySet":
-        """Return the same with ``projects``: the slugs of those of its projects that the account may see."""
+        """Return the same with ``projects`` (slugs) and ``project_names``, as far as the account may see them."""
         named = models.Func(
             models.F("pk"),
             models.OuterRef("project_ids"),
@@ -52,10 +52,13 @@ class PeriodQuerySet(models.QuerySet["Period"]):
             arg_joiner=" = ANY (",
             output_field=models.BooleanField(),
         )
-        slugs = Project.objects.visible_to(user).filter(named).order_by("slug").values("slug")
+        seen = Project.objects.visible_to(user).filter(named).order_by("slug")
         return (
             self.visible_to(user)
-            .annotate(projects=ArraySubquery(slugs))
+            .annotate(
+                projects=ArraySubquery(seen.values("slug")),
+                project_names=ArraySubquery(seen.values("name")),
+            )
             .select_related("created_by", "lifted_by")
         )
 
@@ -147,6 +150,11 @@ class Period(models.Model):
         if not self.recurrence:
             return ""
         return rule_in_words(self.recurrence, self.starts_at.astimezone(ZoneInfo(self.time_zone)))
+
+    @property
+    def tier_names(self) -> list[str]:
+        """Of its tiers, as pages call them."""
+        return [str(Tier(each).label) for each in self.tiers]
 
     @property
     def concerned(self) -> models.Q:
