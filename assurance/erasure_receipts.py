@@ -121,7 +121,7 @@ def _zip_of(erasure: Erasure, key: PackKey) -> tuple[bytes, str]:
     keys = directory_of(Path(settings.LOG_ROOT), tree.incarnation) / KEYS
     archive = Archive()
     try:
-        archive.add("receipt.json", _json(_told(erasure, event)))
+        archive.add("receipt.json", _json(_receipt_facts(erasure, event)))
         archive.add("commitments.jsonl", unpacked(bytes(erasure.listing)))
         archive.add("entry.json", bytes(event.entry))
         archive.add("entry.tlog-proof", proof_of(event))
@@ -139,7 +139,7 @@ def _zip_of(erasure: Erasure, key: PackKey) -> tuple[bytes, str]:
     return out.getvalue(), digest
 
 
-def _told(erasure: Erasure, event: Event) -> dict[str, Any]:
+def _receipt_facts(erasure: Erasure, event: Event) -> dict[str, Any]:
     confirmed_by = erasure.confirmed_by
     return {
         "receipt": VERSION,

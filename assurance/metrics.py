@@ -121,21 +121,21 @@ def _verified() -> Iterator[Sample]:
 def _streams() -> Iterator[Sample]:
     destinations = list(Destination.objects.all())
     behind = lags(destinations)
-    told = [(f'destination="{each.name}"', each, behind[each.pk]) for each in destinations]
+    labelled = [(f'destination="{each.name}"', each, behind[each.pk]) for each in destinations]
     # All values of a name in a row, as the format wants them.
-    for labels, _, lag in told:
+    for labels, _, lag in labelled:
         about = "Signed entries that a destination has not acknowledged."
         yield Sample("audit_stream_behind_entries", about, lag.entries, labels)
-    for labels, _, lag in told:
+    for labels, _, lag in labelled:
         about = "Age of the oldest of them."
         yield Sample("audit_stream_behind_seconds", about, lag.seconds, labels)
-    for labels, _, lag in told:
+    for labels, _, lag in labelled:
         about = "Entries that it refused for good."
         yield Sample("audit_stream_dead_letters", about, lag.dead_letters, labels)
-    for labels, each, _ in told:
+    for labels, each, _ in labelled:
         about = "Calls in a row that came to nothing."
         yield Sample("audit_stream_failures", about, each.failures, labels)
-    for labels, each, _ in told:
+    for labels, each, _ in labelled:
         about = "1 if nothing is sent."
         yield Sample("audit_stream_paused", about, float(each.is_paused), labels)
 

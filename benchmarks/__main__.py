@@ -91,8 +91,8 @@ def _answers(name: str, setting: Setting) -> list[report.Row]:
     with _said(name):
         rows: list[report.Row] = list(question.measure(setting))
     for row in rows:
-        told = f"{row.ratio:.2f} {row.goal} ({row.baseline or '-'}, {row.ours or '-'})"
-        print(f"    {row.what}: {told}", flush=True)
+        figures = f"{row.ratio:.2f} {row.goal} ({row.baseline or '-'}, {row.ours or '-'})"
+        print(f"    {row.what}: {figures}", flush=True)
     return rows
 
 

@@ -40,6 +40,6 @@ def reach_of(user: User | AnonymousUser) -> Reach:
     if allowed_portal(user, PortalPermission.VIEW_WHOLE_AUDIT):
         slugs = Project.objects.order_by("slug").values_list("slug", flat=True)
         return Reach(whole=True, projects=tuple(slugs))
-    held = ProjectUserObjectPermission.objects.held_by(user, Permission.VIEW_AUDIT.codename)
-    slugs = held.order_by("content_object__slug").values_list("content_object__slug", flat=True)
+    grants = ProjectUserObjectPermission.objects.held_by(user, Permission.VIEW_AUDIT.codename)
+    slugs = grants.order_by("content_object__slug").values_list("content_object__slug", flat=True)
     return Reach(whole=False, projects=tuple(slugs))

@@ -5,8 +5,8 @@ from typing import Final
 import orjson
 
 from catalog.from_json import made
-from catalog.held import HELD_IN_PROJECT, Held, held_of
 from catalog.models import Project, User
+from catalog.project_permissions import PERMISSIONS_IN_PROJECT, ProjectPermissions, permissions_of
 from catalog.statement import rows_of
 
 _VISIBLE: Final = """
@@ -19,7 +19,7 @@ WHERE p.slug = %(slug)s AND (%(sees_everything)s OR EXISTS (
 ))
 """
 _PROJECT: Final = f"SELECT to_json(p)::text {_VISIBLE}"
-_WITH_HELD: Final = f"SELECT to_json(p)::text, {HELD_IN_PROJECT}::text {_VISIBLE}"
+_WITH_HELD: Final = f"SELECT to_json(p)::text, {PERMISSIONS_IN_PROJECT}::text {_VISIBLE}"
 
 
 def visible_project(slug: str, *, caller: User) -> Project | None:
@@ -31,13 +31,15 @@ def visible_project(slug: str, *, caller: User) -> Project | None:
     return made(Project, orjson.loads(rows[0][0])) if rows else None
 
 
-def project_with_held(slug: str, *, caller: User) -> tuple[Project, Held] | None:
+def project_with_permissions(
+    slug: str, *, caller: User
+) -> tuple[Project, ProjectPermissions] | None:
     """Return the same with what the caller may do there; one query."""
     rows = rows_of(_WITH_HELD, _named(slug, caller))
     if not rows:
         return None
-    [(project, held)] = rows
-    return made(Project, orjson.loads(project)), held_of(orjson.loads(held), caller)
+    [(project, granted)] = rows
+    return made(Project, orjson.loads(project)), permissions_of(orjson.loads(granted), caller)
 
 
 def _named(slug: str, caller: User) -> dict[str, object]:

@@ -66,11 +66,11 @@ def consequences() -> Consequences:
 
 
 def _lost(event: Event) -> Lost:
-    told = part_of(event.facts, "data")
+    facts = part_of(event.facts, "data")
     return Lost(
-        (str(event.project), str(told.get("environment", ""))),
+        (str(event.project), str(facts.get("environment", ""))),
         str(part_of(event.facts, "object").get("label", event.stream)),
-        str(told.get("release", "")),
+        str(facts.get("release", "")),
         event.recorded_at,
     )
 

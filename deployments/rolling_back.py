@@ -46,8 +46,8 @@ def release_of_now(environment: Environment, artifacts: Collection[str]) -> Rele
         .order_by("-deployed_at")
     )
     for request in deployed[:MOST_RELEASES]:
-        held = {item.artifact_version_id for item in request.release.items.all()}
-        if wanted <= held <= approved:
+        contained = {item.artifact_version_id for item in request.release.items.all()}
+        if wanted <= contained <= approved:
             return request.release
     raise WrongMoment(
         f"Every release that brought {named} here also holds something that was replaced since. Seal a "

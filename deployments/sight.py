@@ -53,7 +53,7 @@ def sight_of(environment: Environment) -> Sight | None:
     target: Target | None = getattr(environment, "target", None)
     if target is None or not executor_of(target).binds_workloads:
         return None
-    told = vars(environment)["sight"]
-    newest = told["newest"] or {"is_known": False, "why_not": NOT_YET}
+    seen = vars(environment)["sight"]
+    newest = seen["newest"] or {"is_known": False, "why_not": NOT_YET}
     why_not = newest["why_not"] if not newest["is_known"] else ""
-    return Sight(why_not or ("" if told["is_watched"] else NO_WATCHER), told["astray"])
+    return Sight(why_not or ("" if seen["is_watched"] else NO_WATCHER), seen["astray"])

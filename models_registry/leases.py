@@ -6,7 +6,7 @@ from models_registry.errors import LeaseLost
 from models_registry.models import Registry, Sync
 
 
-def held(registry: Registry, holder: str) -> Sync:
+def leased_sync(registry: Registry, holder: str) -> Sync:
     """Return the registry's sync, locked until the transaction ends, if this worker holds its lease.
 
     Raises:

@@ -4,9 +4,9 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final
 
-from catalog.held import Held
 from catalog.models import User
 from catalog.permissions import Permission
+from catalog.project_permissions import ProjectPermissions
 from models_registry.cooldown import cools_until
 from models_registry.models import (
     ModelVersion,
@@ -103,7 +103,7 @@ class Retraining:
         return phases_of(self.open.row) if self.open else []
 
 
-def retraining_of(model: RegisteredModel, held: Held) -> Retraining:
+def retraining_of(model: RegisteredModel, permissions: ProjectPermissions) -> Retraining:
     """Return a model's retraining; three queries."""
     rows = RetrainingRequest.objects.filter(model=model)
     newest = list(rows.select_related("requested_by", "version", "trigger")[:SHOWN])
@@ -112,13 +112,13 @@ def retraining_of(model: RegisteredModel, held: Held) -> Retraining:
         if row.version:
             row.version.model = model
     trigger = RetrainingTrigger.objects.of_model(model)
-    may_manage = held.may(Permission.MANAGE_PROJECT)
+    may_manage = permissions.may(Permission.MANAGE_PROJECT)
     return Retraining(
         model=model,
         trigger=trigger,
         newest=[Shown(row, badge_of(row)) for row in newest],
         cools_until=cools_until(model, trigger) if trigger else None,
-        may_ask=may_manage or held.may(Permission.REGISTER_ARTIFACT),
+        may_ask=may_manage or permissions.may(Permission.REGISTER_ARTIFACT),
         may_manage=may_manage,
     )
 

@@ -49,7 +49,7 @@ def locked_requests() -> QuerySet[RetrainingRequest]:
     return rows.select_related("model__registry__project", "trigger")
 
 
-def held_request(pk: int, holder: str) -> RetrainingRequest:
+def leased_request(pk: int, holder: str) -> RetrainingRequest:
     """Return the same, if this worker holds its lease and it has not ended.
 
     Raises:

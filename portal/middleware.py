@@ -41,9 +41,9 @@ class ClientAddressMiddleware:
 
     def __call__(self, request: HttpRequest) -> HttpResponse:
         """Answer the request."""
-        told = request.headers.get("X-Forwarded-For", "").split(",")
-        if 0 < settings.TRUSTED_PROXIES <= len(told):
-            caller = told[-settings.TRUSTED_PROXIES].strip()
+        forwarded = request.headers.get("X-Forwarded-For", "").split(",")
+        if 0 < settings.TRUSTED_PROXIES <= len(forwarded):
+            caller = forwarded[-settings.TRUSTED_PROXIES].strip()
             if _is_address(caller):
                 request.META["REMOTE_ADDR"] = caller
         return self.get_response(request)

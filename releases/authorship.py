@@ -105,17 +105,17 @@ def authors_of(versions: Iterable[ArtifactVersion], along: Sequence[Credit] = ()
 
     A version without any author has an unknown one: silence is not nobody.
     """
-    told = [*(credit for version in versions for credit in _credits_of(version)), *along]
-    accounts = _accounts_by_name({name for credit in told for name in _names(credit.author)})
+    credited = [*(credit for version in versions for credit in _credits_of(version)), *along]
+    accounts = _accounts_by_name({name for credit in credited for name in _names(credit.author)})
     known: dict[int, str] = {}
-    for credit in told:
+    for credit in credited:
         if (person := _person(credit, accounts)) is not None:
             known.setdefault(person, _part_in(credit))
-    own = [credit for credit in told if not credit.comes_along]
+    own = [credit for credit in credited if not credit.comes_along]
     plain = [credit for credit in own if _is_plain(credit, accounts)]
     return Authors(
         known=known,
-        unknown=tuple(_nobody_known(each) for each in told if _person(each, accounts) is None),
+        unknown=tuple(_nobody_known(each) for each in credited if _person(each, accounts) is None),
         known_before=frozenset(_person(each, accounts) or 0 for each in plain),
         unknown_before=tuple(_nobody_known(each) for each in own if each not in plain),
     )

@@ -62,11 +62,11 @@ def refuse_barred(release: Release) -> None:
         Barred: says what in it, and why.
     """
     versions = release.artifact_versions.select_related("artifact")
-    held = standing(bars_on(release, list(versions)))
-    if held:
+    in_force = standing(bars_on(release, list(versions)))
+    if in_force:
         raise Barred(
-            " ".join(each.sentence for each in held),
-            extra={"bars": [each.bar.pk for each in held]},
+            " ".join(each.sentence for each in in_force),
+            extra={"bars": [each.bar.pk for each in in_force]},
         )
 
 
@@ -77,13 +77,13 @@ def is_barred(release: str = "") -> Expression:
         release: the way to it from the queryset's rows, such as ``change_request__release__``.
     """
     project = OuterRef(f"{release}project")
-    itself = _standing_on(OuterRef(f"{release}content_digest"), project)
+    on_content = _standing_on(OuterRef(f"{release}content_digest"), project)
     # From the few items to their bars: there may be many bars.
     in_it = ReleaseItem.objects.filter(
         _standing_on(OuterRef("artifact_version__digest"), OuterRef(project)),
         release=OuterRef(f"{release}pk"),
     )
-    return ExpressionWrapper(Q(itself) | Q(Exists(in_it)), output_field=BooleanField())
+    return ExpressionWrapper(Q(on_content) | Q(Exists(in_it)), output_field=BooleanField())
 
 
 def _standing_on(digest: OuterRef, project: OuterRef) -> Exists:

@@ -104,7 +104,7 @@ def approvers_of(
         people=people,
         holders={name: found | (holders[name] & lent) for name, found in counting.items()},
         excluded=excluded,
-        roles={person: tuple(sorted(held)) for person, held in roles.items()},
+        roles={person: tuple(sorted(slugs)) for person, slugs in roles.items()},
         away=_away(people),
     )
 

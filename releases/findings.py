@@ -212,15 +212,15 @@ def _known_authors(policy: Policy, authors: Authors) -> GateFinding:
     if not authors.unknown:
         outcome = GateOutcome(GateVerdict.PASS, "Every commit author has an account here.")
         return GateFinding(gate, None, outcome, None)
-    told = "; ".join(authors.unknown[:5])
+    unknown = "; ".join(authors.unknown[:5])
     if policy.unknown_authors is UnknownAuthors.ALLOW:
         outcome = GateOutcome(
-            GateVerdict.WARN, f"Not every author is known: {told}. The policy allows it."
+            GateVerdict.WARN, f"Not every author is known: {unknown}. The policy allows it."
         )
     else:
         outcome = GateOutcome(
             GateVerdict.FAIL,
-            f"Nobody can be kept from signing their own work while an author is unknown: {told}.",
+            f"Nobody can be kept from signing their own work while an author is unknown: {unknown}.",
             "Add who is missing on the page of the version, and their addresses to their accounts; a "
             "bot's address to a service account.",
         )

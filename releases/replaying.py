@@ -146,8 +146,8 @@ class _Past:
         for result in GateResult.objects.filter(change_request__in=numbers).only(*_OF_RESULTS):
             results[result.change_request_id].append(result)
         makers: dict[int, set[int]] = defaultdict(set)
-        told = Contributor.objects.filter(change_request__in=numbers)
-        for number, person in told.values_list("change_request", "person"):
+        contributors = Contributor.objects.filter(change_request__in=numbers)
+        for number, person in contributors.values_list("change_request", "person"):
             makers[number].add(person)
         digests = {each.release.content_digest for each in requests}
         return cls(
@@ -242,9 +242,9 @@ class _Judge:
         policy = self.policy.of_kind(request.kind)
         asked_then = {rule["name"] for rule in request.rules}
         for rule in policy.approvals:
-            told = found.rules.setdefault(rule.name, AskedRule(rule))
-            told.asked += 1
-            told.asked_then += rule.name in asked_then
+            asked_rule = found.rules.setdefault(rule.name, AskedRule(rule))
+            asked_rule.asked += 1
+            asked_rule.asked_then += rule.name in asked_then
         if sentence := self._short_of(request.kind, policy, past.makers.get(request.pk, set())):
             found.unsignable.append(_case(request, sentence))
 
@@ -330,27 +330,27 @@ class _Judge:
         return GateVerdict.WARN if allowed else GateVerdict.FAIL, "An author is unknown."
 
 
-def _present(told: Mapping[str, Any], to: ArtifactVersion) -> Present:
+def _present(recorded: Mapping[str, Any], to: ArtifactVersion) -> Present:
     """Return what ran there then. Which one was registered later, only the label tells."""
     version = ArtifactVersion(
-        pk=to.pk + 1 if told["is_newer"] else 0,
+        pk=to.pk + 1 if recorded["is_newer"] else 0,
         artifact=to.artifact,
-        version=told["version"],
-        digest=told["digest"],
+        version=recorded["version"],
+        digest=recorded["digest"],
     )
     return Present(
         environment_id=0,
         version=version,
         release="",
-        number=told["change_request"],
+        number=recorded["change_request"],
         since=None,
-        is_certain=told["is_certain"],
+        is_certain=recorded["is_certain"],
     )
 
 
 def _held_then(results: Sequence[GateResult]) -> str:
-    held = [each.detail for each in results if not GateVerdict(each.outcome).lets_through]
-    return f"Then: {' '.join(held)}"
+    blocking = [each.detail for each in results if not GateVerdict(each.outcome).lets_through]
+    return f"Then: {' '.join(blocking)}"
 
 
 def _needs_the_past(gate: Gate) -> bool:

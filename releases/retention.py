@@ -7,7 +7,7 @@ from django.core.files.storage import storages
 from django.db import connection, transaction
 from django.utils import timezone
 
-from audit.privacy.holds import held
+from audit.privacy.holds import under_hold
 from audit.privacy.models import HoldKind
 from audit.privacy.pruning import Pruned
 from audit.privacy.retention import RetentionClass
@@ -48,12 +48,12 @@ def prune_evidence(_kept: RetentionClass, before: datetime, most: int) -> Pruned
 
 
 def _parameters(before: datetime, most: int) -> dict[str, Any]:
-    numbers = [int(number) for number in held(HoldKind.CHANGE_REQUEST)]
+    numbers = [int(number) for number in under_hold(HoldKind.CHANGE_REQUEST)]
     releases = ChangeRequest.objects.filter(number__in=numbers).values_list("release_id", flat=True)
     return {
         "before": before,
-        "projects": held(HoldKind.PROJECT),
-        "subjects": held(HoldKind.SUBJECT),
+        "projects": under_hold(HoldKind.PROJECT),
+        "subjects": under_hold(HoldKind.SUBJECT),
         "releases": list(releases),
         "open": [str(state) for state in ChangeRequestState if state not in FINAL],
         "most": most,

@@ -150,7 +150,9 @@ def together(rows: Sequence[Evidence]) -> Sequence[Parsed]:
     return kind_named(rows[0].kind).together(said) if len(said) > 1 else said
 
 
-def told_of(versions: Collection[int], kinds: Collection[str]) -> Mapping[tuple[int, str], Parsed]:
+def merged_reports(
+    versions: Collection[int], kinds: Collection[str]
+) -> Mapping[tuple[int, str], Parsed]:
     """Return (artifact version, kind) → what all its reports say together; one query.
 
     Where reports have different values for the same, that of the newest. An excuse that has run out

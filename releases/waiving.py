@@ -31,10 +31,10 @@ def with_waivers(
     Args:
         made_it: account → what they did in this change.
     """
-    held = [each for each in findings if not each.lets_through]
-    if not held:
+    blocking = [each for each in findings if not each.lets_through]
+    if not blocking:
         return list(findings)
-    waivers = _standing(change_request, held, made_it, at)
+    waivers = _standing(change_request, blocking, made_it, at)
     return [_waived(each, waivers) if not each.lets_through else each for each in findings]
 
 
@@ -46,11 +46,11 @@ def evidence_makers(finding: GateFinding) -> AbstractSet[int]:
 
 def _standing(
     change_request: ChangeRequest,
-    held: Sequence[GateFinding],
+    blocking: Sequence[GateFinding],
     made_it: Mapping[int, str],
     at: datetime,
 ) -> list[Waiver]:
-    versions = {each.item.artifact_version_id for each in held if each.item}
+    versions = {each.item.artifact_version_id for each in blocking if each.item}
     concerned = Q(change_request=change_request.pk, artifact_version=None) | Q(
         environment=change_request.environment_id, artifact_version__in=versions
     )

@@ -71,11 +71,11 @@ class Reviewed:
     @property
     def revoked(self) -> list[AccessDecision]:
         """The decisions that are carried out: their rights are gone."""
-        held = {right.key for right in self.access.rights}
+        keys = {right.key for right in self.access.rights}
         return [
             decision
             for key, decision in self.decisions.items()
-            if key not in held and decision.verdict == AccessVerdict.REVOKE
+            if key not in keys and decision.verdict == AccessVerdict.REVOKE
         ]
 
     @property

@@ -81,10 +81,10 @@ def combinations_in(rights: Sequence[Right], places: Sequence[Place]) -> list[Co
     for right in rights:
         by_account[right.account.pk].append(right)
     found: list[Combination] = []
-    for held in by_account.values():
+    for of_account in by_account.values():
         for place in places:
-            here = [right for right in held if place.environment.name in right.environments]
-            hand = _Hand(held[0].account, place, here)
+            here = [right for right in of_account if place.environment.name in right.environments]
+            hand = _Hand(of_account[0].account, place, here)
             found.extend(each for rule in _RULES for each in rule(hand))
     return _merged(found, places)
 

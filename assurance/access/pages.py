@@ -103,10 +103,10 @@ class AccessPage(ProjectPage):
         access = self.access
         [standing] = reviews_of([self.project])
         reviews = self.project.access_reviews.select_related("owner").defer("document")
-        may_manage = self.held.may(Permission.MANAGE_MEMBERS)
+        may_manage = self.permissions.may(Permission.MANAGE_MEMBERS)
         return {
             **super().context(),
-            "is_inside": self.held.may(Permission.VIEW_PROJECT),
+            "is_inside": self.permissions.may(Permission.VIEW_PROJECT),
             "standing": _standing_row(standing),
             "places": [_place(place, access.rights) for place in access.places],
             "rows": _rows(access),
@@ -291,7 +291,10 @@ def _place(place: Place, rights: Sequence[Right]) -> dict[str, Any]:
         names = _names(right for right in here if f"{title}{end}" in right.counts_for)
         rules.append({"title": f"Sign for {title} ({rule.required} needed)", "names": names})
     verbs = [
-        {"title": title, "names": _names(right for right in here if right.held & set(wanted))}
+        {
+            "title": title,
+            "names": _names(right for right in here if right.effective_verbs & set(wanted)),
+        }
         for title, wanted in _POWERS
     ]
     return {"environment": place.environment, "may": [*rules, *verbs]}

@@ -142,14 +142,14 @@ class Right:
         return f"{what}.{self.account.pseudonym}"
 
     @property
-    def held(self) -> frozenset[str]:
+    def effective_verbs(self) -> frozenset[str]:
         """The verbs that its holder really has by it."""
         return self.verbs if self.account.is_person else self.verbs - _NOT_FOR_MACHINES
 
     @property
     def powers(self) -> list[str]:
         """What it allows, in a word each."""
-        return [word for verb, word in POWERS.items() if verb in self.held]
+        return [word for verb, word in POWERS.items() if verb in self.effective_verbs]
 
     @property
     def how(self) -> str:
@@ -173,7 +173,7 @@ class Right:
             "team": self.team.slug if self.team else None,
             "environments": list(self.environments),
             "until": in_utc(self.until),
-            "verbs": sorted(self.held),
+            "verbs": sorted(self.effective_verbs),
             "counts_for": list(self.counts_for),
         }
 
@@ -313,7 +313,7 @@ def _last_uses(project: Project, pseudonyms: Collection[str]) -> dict[tuple[str,
 def _with_use(right: Right, used: Mapping[tuple[str, str], datetime]) -> Right:
     times = [
         used[right.account.pseudonym, name]
-        for verb in right.held
+        for verb in right.effective_verbs
         for name in _USES.get(verb, ())
         if (right.account.pseudonym, name) in used
     ]

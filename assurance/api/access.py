@@ -39,7 +39,9 @@ class AccessRightSerializer(serializers.Serializer[Any]):
     team = serializers.CharField(source="team.slug", default=None, allow_null=True)
     environments = serializers.ListField(child=serializers.CharField())
     verbs = serializers.ListField(
-        child=serializers.CharField(), source="held", help_text="What its holder really has by it."
+        child=serializers.CharField(),
+        source="effective_verbs",
+        help_text="What its holder really has by it.",
     )
     counts_for = serializers.ListField(child=serializers.CharField())
     given_at = serializers.DateTimeField(allow_null=True)

@@ -78,8 +78,8 @@ def _slugs_of(user: User) -> tuple[bool, list[str]]:
     portal = PermissionRow.objects.filter(
         Q(user=user) | Q(group__user=user), codename=codename, content_type__app_label="catalog"
     )
-    held = ProjectUserObjectPermission.objects.held_by(user, Permission.VIEW_AUDIT.codename)
-    slugs = ArraySubquery(held.values("content_object__slug"))
+    grants = ProjectUserObjectPermission.objects.held_by(user, Permission.VIEW_AUDIT.codename)
+    slugs = ArraySubquery(grants.values("content_object__slug"))
     row: tuple[bool, list[str]] = User.objects.values_list(Exists(portal), slugs).get(pk=user.pk)
     return row
 

@@ -194,5 +194,7 @@ FROM cases_{n}
 
 def _result(check: Check, cases: int, exceptions: int, listed: Any, *, whole: bool) -> Result:
     withheld = check.of_portal and not whole and exceptions > 0
-    told = [] if withheld else [Departure(**each) for each in orjson.loads(listed)]
-    return Result(check=check, cases=cases, exceptions=exceptions, shown=told, withheld=withheld)
+    departures = [] if withheld else [Departure(**each) for each in orjson.loads(listed)]
+    return Result(
+        check=check, cases=cases, exceptions=exceptions, shown=departures, withheld=withheld
+    )

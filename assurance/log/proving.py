@@ -361,10 +361,10 @@ def _witnesses(verified: Sequence[Verified], policy: Policy | None) -> Check:
             name, SKIPPED, "This installation has no witnesses: only its own word stands for it."
         )
     cosigned = [each for each in verified if each.key in policy.witness_keys]
-    told = " and ".join(map(_cosigned, cosigned)) or "nobody"
+    witnesses = " and ".join(map(_cosigned, cosigned)) or "nobody"
     if not policy.is_satisfied_by([each.key for each in cosigned]):
-        return Check(name, WAITING, f"Cosigned by {told}; the policy asks for more.")
-    return Check(name, DONE, f"Cosigned by {told}, as the policy asks; their signatures hold.")
+        return Check(name, WAITING, f"Cosigned by {witnesses}; the policy asks for more.")
+    return Check(name, DONE, f"Cosigned by {witnesses}, as the policy asks; their signatures hold.")
 
 
 def _texts(event: Event, kept: Salted) -> Check:

@@ -36,7 +36,7 @@ def page_of(
         "keys": [str(key) for key in log.keys],
         "stamps": [sentence_of(each) for each in about["time_stamps"]],
         "control": statement.control,
-        "files": [each.document for each in statement.told],
+        "files": [each.document for each in statement.in_reading_order],
         "compared": [each.document for each in statement.compared],
         "samples": [_sample(sample, log) for sample in samples[:_MOST_SAMPLES]],
         "all_samples": len(samples),

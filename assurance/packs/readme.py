@@ -122,11 +122,11 @@ def readme(
     )
 
 
-def _stamp(number: int, told: Mapping[str, Any], now: int) -> str:
-    size = told["size"]
+def _stamp(number: int, facts: Mapping[str, Any], now: int) -> str:
+    size = facts["size"]
     return _STAMP.format(
         number=number,
-        sentence=sentence_of(told),
+        sentence=sentence_of(facts),
         roots=ROOTS,
         place=f"{PLACE}/{size}",
         size=size,

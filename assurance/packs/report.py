@@ -131,7 +131,7 @@ def _document(
             for each in statement.compared
         ],
         "control": _control(statement.control),
-        "files": [[each.path, each.title, str(each.rows)] for each in statement.told],
+        "files": [[each.path, each.title, str(each.rows)] for each in statement.in_reading_order],
         "samples_sentence": _how_drawn(scope, len(samples)),
         "samples": [_sample(sample) for sample in samples[:_MOST_SAMPLES]],
         "steps": [*_STEPS[:-1], *_stamp_steps(stamps), _STEPS[-1]],

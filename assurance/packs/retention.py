@@ -7,7 +7,7 @@ from django.utils import timezone
 
 from assurance.packs.erasure import remove_files_of_removed_packs
 from assurance.packs.models import Pack, PackState
-from audit.privacy.holds import held
+from audit.privacy.holds import under_hold
 from audit.privacy.models import HoldKind
 from audit.privacy.pruning import Pruned
 from audit.privacy.retention import RetentionClass
@@ -16,9 +16,9 @@ from audit.privacy.retention import RetentionClass
 def prune_packs(_kept: RetentionClass, before: datetime, most: int) -> Pruned:
     """Remove the files of packs. A pack of a project that is held stays, and one of all while anything is."""
     packs = Pack.objects.filter(state=PackState.READY, finished_at__lt=before, removed_at=None)
-    if any(held(kind) for kind in HoldKind):
-        projects = set(held(HoldKind.PROJECT))
-        others = any(held(kind) for kind in (HoldKind.SUBJECT, HoldKind.CHANGE_REQUEST))
+    if any(under_hold(kind) for kind in HoldKind):
+        projects = set(under_hold(HoldKind.PROJECT))
+        others = any(under_hold(kind) for kind in (HoldKind.SUBJECT, HoldKind.CHANGE_REQUEST))
         packs = (
             packs.none() if others else packs.exclude(project__in=projects).exclude(project=None)
         )

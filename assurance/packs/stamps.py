@@ -18,7 +18,7 @@ from assurance.packs.scope import Scope
 from assurance.packs.sealed import SealedLog
 from assurance.packs.snapshot import Snapshot
 from assurance.packs.zip_file import Archive
-from audit.anchors.tokens import RFC_3161, AnchorInvalid, Stamp, told_in
+from audit.anchors.tokens import RFC_3161, AnchorInvalid, Stamp, stamp_in
 from audit.times import in_utc
 from audit.tlog.checkpoints import Checkpoint, to_base64
 from audit.tlog.errors import TlogError
@@ -62,7 +62,7 @@ class StampedCheckpoint:
         try:
             signed = Note.of(note.encode())
             checkpoint = Checkpoint.of_text(signed.text)
-            stamp = told_in(token, signed.text.encode())
+            stamp = stamp_in(token, signed.text.encode())
         except (TlogError, AnchorInvalid) as error:
             raise CannotBuild(
                 f"A time stamp that is kept beside the log was changed: {error} No pack is built with it."
@@ -85,11 +85,11 @@ class StampedCheckpoint:
         }
 
 
-def sentence_of(told: Mapping[str, Any]) -> str:
+def sentence_of(stated: Mapping[str, Any]) -> str:
     """Return what a stamp says, of its ``document``."""
-    at, by = told["at"][:19].replace("T", " "), told["authority"] or "the authority"
+    at, by = stated["at"][:19].replace("T", " "), stated["authority"] or "the authority"
     return (
-        f"The log's first {told['size']} entries were there on {at} UTC at the latest, says {by}."
+        f"The log's first {stated['size']} entries were there on {at} UTC at the latest, says {by}."
     )
 
 

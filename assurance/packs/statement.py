@@ -136,7 +136,7 @@ class Statement:
                 self.compared.append(Compared(each.check, expected, actual))
 
     @property
-    def told(self) -> list[Listed]:
+    def in_reading_order(self) -> list[Listed]:
         """The files as they are told to people: the lists before the events in their formats."""
         return sorted(self.files, key=lambda each: not each.path.startswith("population/"))
 
@@ -152,12 +152,14 @@ class Statement:
         tables = {each.path: each.columns for each in self.files}
         tables["population/columns.csv"] = self.explained(_COLUMNS)
         tables["samples/*/timeline.csv"] = self.explained(TIMELINE)
-        told = [
+        listed = [
             (path, number, name, meaning)
             for path in sorted(tables)
             for number, (name, meaning) in enumerate(tables[path].items(), 1)
         ]
-        self._add_table(archive, "columns", "What each column of each table means", _COLUMNS, told)
+        self._add_table(
+            archive, "columns", "What each column of each table means", _COLUMNS, listed
+        )
         values = {name: _value(scope.parameters.get(name)) for name in PARAMETERS if name != "size"}
         whole = {
             "statement": VERSION,

@@ -65,23 +65,23 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
         "Superusers",
         # The portal itself may do what a superuser may, and nobody else is of its kind; a service account
         # that became a person may sign.
-        held="""SELECT pseudonym, CASE WHEN is_superuser THEN 'superuser' ELSE kind END FROM catalog_user
+        in_table="""SELECT pseudonym, CASE WHEN is_superuser THEN 'superuser' ELSE kind END FROM catalog_user
             WHERE is_superuser OR (kind = 'system' AND username <> 'gatehouse') OR (kind <> 'service'
                 AND EXISTS (SELECT FROM catalog_serviceaccount s WHERE s.user_id = catalog_user.id))""",
-        told=f"""SELECT DISTINCT e.facts #>> '{{object,id}}', 'superuser' FROM entries e
+        in_log=f"""SELECT DISTINCT e.facts #>> '{{object,id}}', 'superuser' FROM entries e
             WHERE e.type = '{CatalogEvent.PERSON_CREATED}' AND e.facts #> '{{data,superuser}}' = 'true'
                 AND {_NOT_ERASED}""",
     ),
     Agreement(
         "Portal permissions",
-        held=f"""SELECT u.pseudonym, string_agg(p.codename, ' ' ORDER BY p.codename COLLATE "C")
+        in_table=f"""SELECT u.pseudonym, string_agg(p.codename, ' ' ORDER BY p.codename COLLATE "C")
             FROM catalog_user u JOIN (
                 SELECT user_id, permission_id FROM catalog_user_user_permissions
                 UNION SELECT m.user_id, g.permission_id FROM catalog_user_groups m
                     JOIN auth_group_permissions g USING (group_id)
             ) AS g ON g.user_id = u.id JOIN auth_permission p ON p.id = g.permission_id
             WHERE p.codename IN ({_OF_THE_PORTAL}) GROUP BY 1""",
-        told=f"""SELECT * FROM (
+        in_log=f"""SELECT * FROM (
                 SELECT DISTINCT ON (e.facts #>> '{{object,id}}') e.facts #>> '{{object,id}}',
                     (SELECT string_agg(name, ' ' ORDER BY name COLLATE "C")
                         FROM {LISTED_IN.format("e.facts #> '{data,after}'")} AS name) AS held

@@ -39,8 +39,8 @@ class Population:
         with connection.cursor() as cursor:
             statement = _COMPARE.format(rows=rows, where=self.where, shown=_SHOWN, entries=_ENTRIES)
             cursor.execute(statement, [*parameters, list(self.events)])
-            held, told, differing = cursor.fetchone()
-        return Reconciled(self.name, held, told, tuple(differing or ()))
+            in_table, in_log, differing = cursor.fetchone()
+        return Reconciled(self.name, in_table, in_log, tuple(differing or ()))
 
 
 @dataclass(frozen=True)
@@ -218,27 +218,27 @@ class Agreement:
 
     Attributes:
         name: what is compared, in the plural.
-        held: SQL for two columns of text, what it is and how it stands in the tables; each thing once.
-        told: the same out of the log, whose events are called ``entries`` there.
+        in_table: SQL for two columns of text, what it is and how it stands in the tables; each thing once.
+        in_log: the same out of the log, whose events are called ``entries`` there.
         parameters: of both, by name.
         by: what tells the second side, where it is not the log.
     """
 
     name: str
-    held: str
-    told: str
+    in_table: str
+    in_log: str
     parameters: Mapping[str, Any] = field(default_factory=dict)
     by: str = "in the log"
 
     def compare(self) -> Reconciled:
         """Compare the two sides, in one statement."""
         statement = _AGREED.format(
-            entries=_ENTRIES, held=self.held, told=self.told, by=self.by, shown=_SHOWN
+            entries=_ENTRIES, in_table=self.in_table, in_log=self.in_log, by=self.by, shown=_SHOWN
         )
         with connection.cursor() as cursor:
             cursor.execute(statement, self.parameters or None)
-            held, told, differing = cursor.fetchone()
-        return Reconciled(self.name, held, told, tuple(differing or ()))
+            in_table, in_log, differing = cursor.fetchone()
+        return Reconciled(self.name, in_table, in_log, tuple(differing or ()))
 
 
 LISTED_IN: Final = "jsonb_array_elements_text(jsonb_path_query_array({}, '$[*]'))"
@@ -246,7 +246,7 @@ LISTED_IN: Final = "jsonb_array_elements_text(jsonb_path_query_array({}, '$[*]')
 place, which is taken for a list of one: it must not stop the comparison."""
 
 _AGREED: Final = """
-WITH {entries}, held (what, stands) AS ({held}), told (what, stands) AS ({told})
+WITH {entries}, held (what, stands) AS ({in_table}), told (what, stands) AS ({in_log})
 SELECT count(h.what), count(t.what), (array_agg(
     coalesce(what, 'What has no name') || ': ' || coalesce(h.stands, 'nothing') || ' in the tables and '
         || coalesce(t.stands, 'nothing') || ' {by}.' ORDER BY what)

@@ -72,8 +72,8 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
     # Workers may destroy a key, and with it every name that it opens: only an erasure may be the reason.
     Agreement(
         "Destroyed keys of people",
-        held="SELECT subject, 'destroyed' FROM audit_subjectkey WHERE destroyed_at IS NOT NULL",
-        told=f"""SELECT DISTINCT facts #>> '{{data,subject_id}}', 'destroyed' FROM audit_event
+        in_table="SELECT subject, 'destroyed' FROM audit_subjectkey WHERE destroyed_at IS NOT NULL",
+        in_log=f"""SELECT DISTINCT facts #>> '{{data,subject_id}}', 'destroyed' FROM audit_event
             WHERE type = '{PrivacyEvent.ERASED}'""",
     ),
     Population(
@@ -83,8 +83,8 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
     ),
     Agreement(
         "Periods of retention that were set here",
-        held="SELECT name, coalesce(days::text, 'without end') FROM audit_retentionperiod",
-        told=f"""SELECT DISTINCT ON (facts #>> '{{data,name}}') facts #>> '{{data,name}}',
+        in_table="SELECT name, coalesce(days::text, 'without end') FROM audit_retentionperiod",
+        in_log=f"""SELECT DISTINCT ON (facts #>> '{{data,name}}') facts #>> '{{data,name}}',
                 coalesce(facts #>> '{{data,days}}', 'without end')
             FROM entries WHERE type = '{PrivacyEvent.RETENTION_CHANGED}'
             ORDER BY 1, id DESC""",

@@ -58,8 +58,9 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
     # Their bytes are gone: only a pruning may be the reason.
     Agreement(
         "Reports whose time was over",
-        held="SELECT sha256, count(*)::text FROM releases_evidence WHERE pruned_at IS NOT NULL GROUP BY 1",
-        told=f"""SELECT sha256, count(*)::text FROM entries,
+        in_table="""SELECT sha256, count(*)::text FROM releases_evidence
+            WHERE pruned_at IS NOT NULL GROUP BY 1""",
+        in_log=f"""SELECT sha256, count(*)::text FROM entries,
                 {LISTED_IN.format("facts #> '{data,sha256}'")} AS sha256
             WHERE type = '{PrivacyEvent.PRUNED}' AND facts #>> '{{data,name}}' = 'evidence'
             GROUP BY 1""",

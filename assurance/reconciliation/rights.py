@@ -119,8 +119,8 @@ def _permissions(title: str, grants: Grants, name: str, places: str) -> Agreemen
     """Return the comparison of guardian's rows with what they follow from."""
     return Agreement(
         title,
-        held=_GRANTS.format(source=grants.table, name=name, places=places),
-        told=grants.derived + _GRANTS.format(source="wanted", name=name, places=places),
+        in_table=_GRANTS.format(source=grants.table, name=name, places=places),
+        in_log=grants.derived + _GRANTS.format(source="wanted", name=name, places=places),
         parameters=grants.parameters,
         by="by the memberships",
     )

@@ -38,7 +38,7 @@ def request_for(data: bytes) -> TimeStampRequest:
     return TimestampRequestBuilder().data(data).hash_algorithm(HashAlgorithm.SHA256).build()
 
 
-def told_in(response: bytes, data: bytes) -> Stamp:
+def stamp_in(response: bytes, data: bytes) -> Stamp:
     """Return what a response over the data says, without asking who signed it.
 
     Args:

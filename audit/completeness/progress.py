@@ -14,7 +14,7 @@ _FORGOTTEN_AFTER: Final = 60
 """Seconds: a verification that says nothing for so long is not shown as going on."""
 
 
-def told(entries: Iterator[Sealed], total: int) -> Iterator[Sealed]:
+def with_progress(entries: Iterator[Sealed], total: int) -> Iterator[Sealed]:
     """Yield the entries, and say about once a second how many went by."""
     last = time.monotonic()
     _tell(0, total)

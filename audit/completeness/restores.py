@@ -26,5 +26,5 @@ def what_came_back() -> EventQuerySet | None:
     recovery = Event.objects.filter(type__in=kinds).order_by("-pk").first()
     if recovery is None or recovery.type == AuditEvent.LOG_REOPENED:
         return None
-    told = recovery.facts["data"]
-    return Event.objects.filter(leaf__idx__gte=told["kept"], leaf__idx__lt=told["size"])
+    facts = recovery.facts["data"]
+    return Event.objects.filter(leaf__idx__gte=facts["kept"], leaf__idx__lt=facts["size"])

@@ -14,7 +14,7 @@ from audit.anchors.tokens import AnchorInvalid, StampVerifier
 from audit.completeness.complaints import Complaints
 from audit.completeness.entries import sealed_entries
 from audit.completeness.files import PublishedFiles
-from audit.completeness.progress import told
+from audit.completeness.progress import with_progress
 from audit.completeness.queue import check_order, check_queue, check_search
 from audit.completeness.refused import check_refused
 from audit.completeness.signed import check_anchors, check_checkpoints, check_cosignatures
@@ -160,7 +160,7 @@ def _recompute(
     try:
         with transaction.atomic():
             return TreeCheck(complaints, heads=heads, files=files).run(
-                told(sealed_entries(), tree.size)
+                with_progress(sealed_entries(), tree.size)
             )
     except psycopg.DataError as error:
         complaints.add(

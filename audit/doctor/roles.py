@@ -31,9 +31,9 @@ def check_roles() -> Finding:
         if name not in found
     ]
     for name, powers in found.items():
-        held = [word for word, has in zip(_NAMES_OF_POWERS, powers, strict=True) if has]
-        if held:
-            complaints.append(f"The role {name} is {', '.join(held)}, and must not be.")
+        granted = [word for word, has in zip(_NAMES_OF_POWERS, powers, strict=True) if has]
+        if granted:
+            complaints.append(f"The role {name} is {', '.join(granted)}, and must not be.")
     good = "The roles of owner, application, sequencer and signer exist without powers over the database."
     return judge("roles", complaints, good=good)
 
@@ -134,14 +134,14 @@ def check_privileges() -> Finding:
 def _wrong_on_tables(role: str) -> Iterator[str]:
     for table in TABLES:
         wanted = PRIVILEGES[role].get(table, set())
-        held = {
+        granted = {
             privilege
             for privilege in _ALL_PRIVILEGES
             if value("SELECT has_table_privilege(%s, %s::regclass, %s)", role, table, privilege)
         }
-        if more := held - wanted:
+        if more := granted - wanted:
             yield f"{role} holds {', '.join(sorted(more))} on {table}, and must not."
-        if less := wanted - held:
+        if less := wanted - granted:
             yield f"{role} lacks {', '.join(sorted(less))} on {table}."
 
 

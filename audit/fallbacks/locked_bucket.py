@@ -32,7 +32,7 @@ _LONGEST_SAID: Final = 300
 
 
 @dataclass(frozen=True)
-class _Held:
+class _StoredObject:
     """An object as the bucket has it."""
 
     content: bytes
@@ -59,7 +59,7 @@ class LockedBucket:
         endpoint = settings.CHECKPOINT_S3_ENDPOINT
         self._where = f"The bucket {self._bucket} at {urlsplit(endpoint).netloc or 'AWS'}"
         credentials = credentials_from(settings.CHECKPOINT_S3_CREDENTIALS_FILE)
-        with self._told():
+        with self._errors_as_sentences():
             self._client = connect(
                 endpoint=endpoint,
                 region=settings.CHECKPOINT_S3_REGION,
@@ -75,15 +75,15 @@ class LockedBucket:
                 content under the name, or what it holds is not locked.
         """
         key = f"{self._prefix}{name}"
-        with self._told():
+        with self._errors_as_sentences():
             self._ensure_locks()
-            held = self._held(key)
+            stored = self._stored(key)
             until = timezone.now()
-            if held is None:
+            if stored is None:
                 until += self._retention
                 self._create(key, content, until)
-                held = self._held(key)
-        self._ensure_kept(key, held, content, until)
+                stored = self._stored(key)
+        self._ensure_kept(key, stored, content, until)
 
     def _ensure_locks(self) -> None:
         try:
@@ -98,14 +98,14 @@ class LockedBucket:
                 "was made with object lock."
             )
 
-    def _held(self, key: str) -> _Held | None:
+    def _stored(self, key: str) -> _StoredObject | None:
         try:
             got = self._client.get_object(Bucket=self._bucket, Key=key)
         except ClientError as error:
             if _status(error) == HTTPStatus.NOT_FOUND and _code(error) != "NoSuchBucket":
                 return None
             raise
-        return _Held(
+        return _StoredObject(
             got["Body"].read(), got.get("ObjectLockMode", ""), got.get("ObjectLockRetainUntilDate")
         )
 
@@ -134,15 +134,17 @@ class LockedBucket:
             elif status not in {HTTPStatus.PRECONDITION_FAILED, HTTPStatus.CONFLICT}:
                 raise
 
-    def _ensure_kept(self, key: str, held: _Held | None, content: bytes, until: datetime) -> None:
-        if held is None:
+    def _ensure_kept(
+        self, key: str, stored: _StoredObject | None, content: bytes, until: datetime
+    ) -> None:
+        if stored is None:
             raise NotKept(f"{self._where} does not have {key} although it was just put there.")
-        if held.content != content:
+        if stored.content != content:
             raise NotKept(f"{self._where} holds another checkpoint of the same size, {key}.")
         if (
-            held.mode not in {self._mode, COMPLIANCE}
-            or held.until is None
-            or held.until < until - _IMPRECISION
+            stored.mode not in {self._mode, COMPLIANCE}
+            or stored.until is None
+            or stored.until < until - _IMPRECISION
         ):
             raise NotKept(
                 f"{self._where} has {key}, but does not say that it is locked in the mode {self._mode} until "
@@ -150,7 +152,7 @@ class LockedBucket:
             )
 
     @contextmanager
-    def _told(self) -> Iterator[None]:
+    def _errors_as_sentences(self) -> Iterator[None]:
         """Turn what the store or the way to it says into sentences."""
         try:
             yield

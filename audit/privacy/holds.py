@@ -69,6 +69,6 @@ def sentence_of(holds: Sequence[LegalHold]) -> str:
     )
 
 
-def held(kind: HoldKind) -> list[str]:
+def under_hold(kind: HoldKind) -> list[str]:
     """Return what is held of a kind."""
     return list(LegalHold.objects.filter(kind=kind, lifted_at=None).values_list("about", flat=True))

@@ -52,10 +52,10 @@ def reimport(published: Published, *, by: Actor) -> Reimported:
         CannotRecover: the files are not whole, or since the restore events were recorded whose numbers in
             their streams those of the lost ones are; then only a new log remains.
     """
-    held = hold_tree()
-    if held.origin not in {"", published.state.origin}:
+    locked_tree = hold_tree()
+    if locked_tree.origin not in {"", published.state.origin}:
         raise CannotRecover(
-            f"The database holds the log {held.origin}, and {published.state.origin} was signed."
+            f"The database holds the log {locked_tree.origin}, and {published.state.origin} was signed."
         )
     published.require_tiles()
     kept = _common_prefix(published)

@@ -68,14 +68,14 @@ def reopen(published: Published, name: str, state_file: Path, *, by: Actor) -> s
     number = published.incarnation + 1
     origin = origin_of(name, number)
     with transaction.atomic(durable=True):
-        held = hold_tree()
-        if held.origin not in {published.state.origin, origin, ""}:
+        locked_tree = hold_tree()
+        if locked_tree.origin not in {published.state.origin, origin, ""}:
             raise CannotRecover(
-                f"The database holds the log {held.origin}, and {published.state.origin} was signed."
+                f"The database holds the log {locked_tree.origin}, and {published.state.origin} was signed."
             )
-        if held.origin != origin:  # else an earlier attempt came as far as here
+        if locked_tree.origin != origin:  # else an earlier attempt came as far as here
             _reopen_tables(published, number, origin, by=by)
-            lost = list(_lost_streams(published, held.size))
+            lost = list(_lost_streams(published, locked_tree.size))
             move_numbers_past([*streams(), *lost], lost=len(lost))
             raise_alarm(AlarmKind.RESTORED, NOTHING_BEGINS)
     shutil.copyfile(state_file, f"{state_file}.{published.incarnation}")
@@ -103,10 +103,10 @@ def _reopen_tables(published: Published, number: int, origin: str, *, by: Actor)
         settle_tree(origin, number)
 
 
-def _lost_streams(published: Published, held: int) -> Iterator[str]:
+def _lost_streams(published: Published, tree_size: int) -> Iterator[str]:
     """Yield the stream of each entry that the database does not hold, as far as the files are whole."""
     with suppress(CannotRecover):
-        for _, entry in published.entries(held):
+        for _, entry in published.entries(tree_size):
             yield orjson.loads(entry)["s"]
 
 

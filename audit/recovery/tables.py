@@ -23,7 +23,7 @@ NOTHING_BEGINS: Final = (
 """The alarm after a recovery."""
 
 
-class Held(NamedTuple):
+class LockedTree(NamedTuple):
     """The tree as the database holds it, locked until the transaction ends."""
 
     origin: str
@@ -39,7 +39,7 @@ def execute(statement: str, parameters: list[Any] | None = None) -> list[tuple[A
     return found
 
 
-def hold_tree() -> Held:
+def hold_tree() -> LockedTree:
     """Keep every sequencer away until the transaction ends, and return the tree.
 
     Raises:
@@ -55,7 +55,7 @@ def hold_tree() -> Held:
     rows = execute("SELECT origin, incarnation, size FROM audit_tree WHERE id = 1 FOR UPDATE")
     if not rows:
         raise CannotRecover("The tree's row is missing from the database: migrate it first.")
-    return Held(*rows[0])
+    return LockedTree(*rows[0])
 
 
 @contextmanager

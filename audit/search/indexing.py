@@ -27,10 +27,10 @@ def index_more(most: int = BATCH) -> int:
     """
     with transaction.atomic(), connection.cursor() as cursor:
         cursor.execute(_HELD)
-        held = cursor.fetchone()
-        if held is None:
+        row = cursor.fetchone()
+        if row is None:
             return 0
-        is_same, done, origin, size = held
+        is_same, done, origin, size = row
         start = min(done, size) if is_same else 0
         end = min(start + most, size)
         if end > start:

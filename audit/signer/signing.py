@@ -18,7 +18,7 @@ from audit.signer.database import (
 from audit.signer.errors import CannotSign, Refused
 from audit.signer.growth import Growth, publish_anew
 from audit.signer.keys import KeyFile
-from audit.signer.state import KeyUse, State, held, identity
+from audit.signer.state import KeyUse, State, identity, locked_state
 from audit.tlog.checkpoints import Checkpoint
 from audit.tlog.errors import TlogError
 from audit.tlog.keys import SignatureType, SigningKey
@@ -58,7 +58,7 @@ class Signer:
             OSError: files could not be written.
             psycopg.Error: the database did not answer.
         """
-        with held(self.state_file):
+        with locked_state(self.state_file):
             return self._step(connection)
 
     def _step(self, connection: Connection) -> bool:
@@ -222,10 +222,10 @@ def _refuse_another_tree(state: State, head: Head) -> None:
         )
 
 
-def _restored(origin: str, held: int, signed: int) -> str:
+def _restored(origin: str, tree_size: int, signed: int) -> str:
     return (
-        f"The database holds {held} entries of {origin}, and {signed} are signed: it was restored from an "
-        f"older state. {_RECOVER}"
+        f"The database holds {tree_size} entries of {origin}, and {signed} are signed: it was restored from "
+        f"an older state. {_RECOVER}"
     )
 
 

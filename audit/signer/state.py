@@ -126,7 +126,7 @@ def _hashes(level: list[str]) -> list[bytes]:
 
 
 @contextmanager
-def held(path: Path) -> Iterator[None]:
+def locked_state(path: Path) -> Iterator[None]:
     """Hold the memory at ``path``: a step of the signer and a recovery must not meet."""
     path.parent.mkdir(parents=True, exist_ok=True)
     with Path(f"{path}.step").open("a") as lock:

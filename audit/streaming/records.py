@@ -110,8 +110,8 @@ def missing_record(
 def checkpoint_record(origin: str, size: int, note: str, wanted: str) -> Record:
     """Return the record that carries a signed checkpoint; with more cosignatures it is another record."""
     facts = {"origin": origin, "checkpoint_size": size, "checkpoint": note}
-    told = hashlib.sha256(note.encode()).hexdigest()[:16]
-    return _other(f"{log_id(origin)}-checkpoint-{size}-{told}", _CHECKPOINT, facts, wanted)
+    fingerprint = hashlib.sha256(note.encode()).hexdigest()[:16]
+    return _other(f"{log_id(origin)}-checkpoint-{size}-{fingerprint}", _CHECKPOINT, facts, wanted)
 
 
 def test_record(identity: str, origin: str, wanted: str) -> Record:
@@ -132,13 +132,13 @@ def _other(
 ) -> Record:
     now = datetime.now(UTC)
     at = now.strftime("%Y-%m-%dT%H:%M:%S.%fZ")
-    told: dict[str, Any] = {"id": identity, "type": kind, **facts}
+    document: dict[str, Any] = {"id": identity, "type": kind, **facts}
     if wanted == RecordFormat.OCSF:
-        told = _base_event(told, round(now.timestamp() * 1000))
-    return Record(identity, index, kind, at, "success", orjson.dumps(told))
+        document = _base_event(document, round(now.timestamp() * 1000))
+    return Record(identity, index, kind, at, "success", orjson.dumps(document))
 
 
-def _base_event(told: dict[str, Any], milliseconds: int) -> dict[str, Any]:
+def _base_event(document: dict[str, Any], milliseconds: int) -> dict[str, Any]:
     """Return OCSF's Base Event (class 0) with activity Other, for what has no class."""
     return {
         "activity_id": 99,
@@ -147,12 +147,12 @@ def _base_event(told: dict[str, Any], milliseconds: int) -> dict[str, Any]:
         "category_uid": 0,
         "class_name": "Base Event",
         "class_uid": 0,
-        "message": told["type"],
+        "message": document["type"],
         "metadata": {
-            "event_code": told["type"],
+            "event_code": document["type"],
             "log_name": "audit",
             "product": {"name": "Gatehouse", "vendor_name": "Gatehouse"},
-            "uid": told["id"],
+            "uid": document["id"],
             "version": OCSF_VERSION,
         },
         "severity": "Informational",
@@ -160,5 +160,5 @@ def _base_event(told: dict[str, Any], milliseconds: int) -> dict[str, Any]:
         "time": milliseconds,
         "type_name": "Base Event: Other",
         "type_uid": 99,
-        "unmapped": told,
+        "unmapped": document,
     }

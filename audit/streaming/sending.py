@@ -62,10 +62,10 @@ def serve(destination_id: int, *, worker: str) -> bool:
     Raises:
         DatabaseError: the database does not answer; the lease runs out by itself.
     """
-    held = claim(destination_id, worker=worker)
-    if held is None:
+    claimed = claim(destination_id, worker=worker)
+    if claimed is None:
         return False
-    turn = Turn(held)
+    turn = Turn(claimed)
     tried = False
     try:
         for _ in range(ROUNDS):
@@ -82,13 +82,13 @@ def serve(destination_id: int, *, worker: str) -> bool:
 def claim(destination_id: int, *, worker: str) -> Destination | None:
     """Take the lease of a destination; None when another holds it or it is not due."""
     due = Destination.objects.due(timezone.now()).select_for_update(skip_locked=True)
-    held = due.filter(pk=destination_id).first()
-    if held is None:
+    claimed = due.filter(pk=destination_id).first()
+    if claimed is None:
         return None
-    held.lease_holder = f"{worker[:100]}#{secrets.token_hex(6)}"
-    held.lease_until = timezone.now() + LEASE
-    held.save(update_fields=["lease_holder", "lease_until"])
-    return held
+    claimed.lease_holder = f"{worker[:100]}#{secrets.token_hex(6)}"
+    claimed.lease_until = timezone.now() + LEASE
+    claimed.save(update_fields=["lease_holder", "lease_until"])
+    return claimed
 
 
 class Turn:

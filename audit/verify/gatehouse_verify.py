@@ -1005,11 +1005,11 @@ def _refused_in(entry: bytes) -> list[tuple[bytes, int]]:
     data = body.get("data")
     if body.get("type") != "audit.refusals_settled" or not isinstance(data, dict):
         return []
-    told = data.get("refused")
+    refused = data.get("refused")
     # Whoever records past the portal may give it any form: then it explains nothing, and stops nobody.
     return [
         (each[0].encode(), each[1])
-        for each in (told if isinstance(told, list) else [])
+        for each in (refused if isinstance(refused, list) else [])
         if isinstance(each, list)
         and len(each) == 2
         and isinstance(each[0], str)
@@ -1792,8 +1792,8 @@ class Story:
         change.last = event.index
         change.active = change.active or self.period[0] <= event.at < self.period[1]
         if event.body is not None and change is not None:
-            told = event.body.get("data")
-            change.statement = (told if isinstance(told, dict) else {}).get(
+            facts = event.body.get("data")
+            change.statement = (facts if isinstance(facts, dict) else {}).get(
                 "statement_digest", change.statement
             )
         before, after = event.step
@@ -2468,7 +2468,7 @@ class Pack:
         number = len(wanted)
         for row in rows_of(self.source, APPROVALS):
             wanted.discard((row["approval"], row["change_request"]))
-            change = self._told_of(row)
+            change = self._change_of_row(row)
             if change is not None and change.is_void(row["approval"]) != bool(row["voided_at"]):
                 self.report.wrong(
                     "approvals", f"Approval {row['approval']}: the list errs about its voided_at."
@@ -2496,7 +2496,7 @@ class Pack:
             )
             for row in self._rows(name):
                 left.discard((row["deployment"], row["change_request"]))
-                change = self._told_of(row)
+                change = self._change_of_row(row)
                 if change is not None:
                     self._compare_deployment(name, row, change)
             self._not_listed("deployments", left)
@@ -2526,7 +2526,7 @@ class Pack:
         change = self.story.changes.get(int(label[3:])) if label[3:].isdecimal() else None
         return label in self.moving and (change is None or not change.is_over)
 
-    def _told_of(self, row: dict[str, str]) -> Change | None:
+    def _change_of_row(self, row: dict[str, str]) -> Change | None:
         """Return what the entries say of a row's change; None where they do not say all."""
         label = row.get("change_request", "")
         if self._goes_on(label) or f"change-request/{label[3:]}" in self.story.flawed:
@@ -2563,7 +2563,7 @@ class Pack:
         }
         columns = ("project", "environment", "kind", "release", "rules_met_at", "state")
         for row in self._rows(name):
-            change = self._told_of(row)
+            change = self._change_of_row(row)
             if change is None:
                 continue
             wanted.discard(row["change_request"])
@@ -2591,7 +2591,7 @@ class Pack:
                 self._compare_cells(check, f"{name}, row {number}", row, said)
             elif key in self.flawed:
                 continue
-            elif self._told_of(row) or (row.get("leaf_index") and name in OF_CHANGES):
+            elif self._change_of_row(row) or (row.get("leaf_index") and name in OF_CHANGES):
                 self.report.wrong(check, f"{name}, row {number}: its entry is not in the pack.")
             else:
                 unknown += 1
@@ -2640,13 +2640,13 @@ class Pack:
                 f"{len(statement['reconciliation'])} counts of tables and log agree.",
             )
 
-    def _same_stamps(self, told: list[dict[str, Any]]) -> None:
-        sizes = [each["size"] for each in told]
+    def _same_stamps(self, stated: list[dict[str, Any]]) -> None:
+        sizes = [each["size"] for each in stated]
         if sizes != self.stamped:
             raise Refused(
                 f"It tells time stamps on {sizes} entries; those in the pack are on {self.stamped}."
             )
-        for each in told:
+        for each in stated:
             at = f"{each['at'][:19].replace('T', ' ')} UTC"
             if self.stamps.get(each["size"]) not in (None, (at, each["sha256"])):
                 raise Refused(
@@ -2848,7 +2848,7 @@ class Pack:
     def _attached(
         self, label: str, names: list[str], entries: dict[str, dict[str, Any]]
     ) -> Counter[str]:
-        told = [
+        stated = [
             (entry["body"].get("data") or {}).get("sha256")
             for entry in entries.values()
             if entry["body"].get("type") == "releases.evidence_added"
@@ -2858,7 +2858,7 @@ class Pack:
         for name in names:
             if name.startswith(base):
                 digest = name[len(base) :]
-                if digest not in told:
+                if digest not in stated:
                     raise Refused(f"No entry of the sample names the attachment {digest:.80}.")
                 if hashes_of(self.path, [name])[0][1] != digest:
                     raise Refused(f"The attachment {digest:.80} holds something else.")
@@ -2890,8 +2890,8 @@ class Receipt(Pack):
             raise Refused(f"entry.json is not entry {index} of this log.")
         self._agrees(entry_of(raw), json_of(read(self.source, "receipt.json")))
 
-    def _agrees(self, entry: dict[str, Any], told: dict[str, Any]) -> None:
-        if told.get("receipt") != "gatehouse.erasure-receipt/v1":
+    def _agrees(self, entry: dict[str, Any], stated: dict[str, Any]) -> None:
+        if stated.get("receipt") != "gatehouse.erasure-receipt/v1":
             raise Refused("receipt.json is not of the version that this program knows.")
         body = entry["body"]
         if body.get("type") != "audit.erased":
@@ -2901,13 +2901,13 @@ class Receipt(Pack):
         data = body["data"]
         listing = read(self.source, "commitments.jsonl", 64 * SMALL)
         for what, said, found in (
-            ("event", told["event"], entry["id"]),
-            ("subject", told["subject"], data["subject_id"]),
-            ("basis", told["basis"], data["basis"]),
-            ("who asked", told["requested_by"], data["requested_by"]),
-            ("who confirmed", told["confirmed_by"], data["confirmed_by"]),
-            ("what was erased", told["erased"], data["counts"]),
-            ("hash", told["commitments_sha256"], data["commitments_sha256"]),
+            ("event", stated["event"], entry["id"]),
+            ("subject", stated["subject"], data["subject_id"]),
+            ("basis", stated["basis"], data["basis"]),
+            ("who asked", stated["requested_by"], data["requested_by"]),
+            ("who confirmed", stated["confirmed_by"], data["confirmed_by"]),
+            ("what was erased", stated["erased"], data["counts"]),
+            ("hash", stated["commitments_sha256"], data["commitments_sha256"]),
             ("list", hashlib.sha256(listing).hexdigest(), data["commitments_sha256"]),
             ("number", listing.count(b"\n"), data["commitments"]),
         ):

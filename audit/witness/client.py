@@ -87,12 +87,12 @@ class WitnessContradicts(WitnessError):
     """It knows another tree of our log, or a larger one: it was cut back, restored or forked.
 
     Attributes:
-        held: the size that it says it holds, None when it did not say.
+        known_size: the size that it says it holds, None when it did not say.
     """
 
-    def __init__(self, sentence: str, held: int | None) -> None:
+    def __init__(self, sentence: str, known_size: int | None) -> None:
         super().__init__(sentence)
-        self.held = held
+        self.known_size = known_size
 
 
 def ask(
@@ -119,24 +119,24 @@ def ask(
             return _verified(witness, note, answer.text)
         if answer.status != HTTPStatus.CONFLICT:
             raise _refusal(witness, checkpoint, answer)
-        held = _held(witness, answer)
-        if held > checkpoint.size:
+        known_size = _known_size(witness, answer)
+        if known_size > checkpoint.size:
             raise WitnessContradicts(
-                f"The witness {witness.label} holds {held} entries of {checkpoint.origin}, and this "
+                f"The witness {witness.label} holds {known_size} entries of {checkpoint.origin}, and this "
                 f"log has {checkpoint.size}: entries that were published are missing here.",
-                held,
+                known_size,
             )
-        if held == old == checkpoint.size:
+        if known_size == old == checkpoint.size:
             raise WitnessContradicts(
-                f"The witness {witness.label} holds another tree of {held} entries of "
+                f"The witness {witness.label} holds another tree of {known_size} entries of "
                 f"{checkpoint.origin}: the log was forked.",
-                held,
+                known_size,
             )
-        old = held
+        old = known_size
     raise WitnessRefused(f"The witness {witness.label} says another size each time it is asked.")
 
 
-def _held(witness: WitnessAt, answer: Answer) -> int:
+def _known_size(witness: WitnessAt, answer: Answer) -> int:
     try:
         return number_of(answer.text.removesuffix("\n"))
     except TlogError as error:

@@ -93,11 +93,11 @@ def _witness(asked: Namespace) -> Witness:
     if not logs:
         raise Malformed("It knows no log: give --log VKEY or --policy FILE.")
     keys = keys_in(asked.key)
-    held = WitnessState(asked.state)
+    state = WitnessState(asked.state)
     try:
-        return Witness(keys, logs, held)
+        return Witness(keys, logs, state)
     except Malformed:
-        held.close()
+        state.close()
         raise
 
 

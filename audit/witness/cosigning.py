@@ -185,8 +185,8 @@ def _asked(
 def _is_overtaken(tree: Tree, asked: Checkpoint, contradiction: WitnessContradicts) -> bool:
     """Whether the witness only knows a checkpoint that was signed after we looked."""
     newest = newest_checkpoint(tree)
-    held = contradiction.held
-    return held is not None and newest is not None and asked.size < held <= newest.size
+    known_size = contradiction.known_size
+    return known_size is not None and newest is not None and asked.size < known_size <= newest.size
 
 
 def _note_standing(witness: WitnessAt, size: int, cosignatures: Sequence[Cosignature]) -> datetime:

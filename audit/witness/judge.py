@@ -33,7 +33,7 @@ class Witness:
         self,
         keys: Sequence[SigningKey],
         logs: Iterable[VerifierKey],
-        held: WitnessState,
+        memory: WitnessState,
         *,
         now: Callable[[], float] = time.time,
     ) -> None:
@@ -42,7 +42,7 @@ class Witness:
         Args:
             keys: what it cosigns with; all of them sign each time.
             logs: the keys of the logs that it knows; a log may have several while it changes its key.
-            held: its memory.
+            memory: its memory.
             now: the clock.
 
         Raises:
@@ -54,7 +54,7 @@ class Witness:
         self._logs: dict[str, list[VerifierKey]] = {}
         for log in logs:
             self._logs.setdefault(log.name, []).append(log)
-        self._held = held
+        self._held = memory
         self._now = now
         self._lock = threading.Lock()
 

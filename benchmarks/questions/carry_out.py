@@ -33,9 +33,9 @@ def measure(setting: Setting) -> Iterator[Row]:
     for number in range(_WARM_UP):
         _applied_after(ground, number)
     waits = Load(latencies=[_applied_after(ground, _WARM_UP + each) for each in range(count)])
-    told = f"p50 {waits.percentile(50) * 1000:.0f} ms, p95 {waits.percentile(95) * 1000:.0f} ms"
+    figures = f"p50 {waits.percentile(50) * 1000:.0f} ms, p95 {waits.percentile(95) * 1000:.0f} ms"
     yield Row(
-        "last approval → first apply: p95 in seconds", f"{_GOAL:g} s", told,
+        "last approval → first apply: p95 in seconds", f"{_GOAL:g} s", figures,
         waits.percentile(95), at_most=_GOAL,
     )  # fmt: skip
 

@@ -42,9 +42,9 @@ def measure(setting: Setting) -> Iterator[Row]:
         plain = min(_copied(machine, statement) for _ in range(_ROUNDS))
         runs = [_exported(machine, form) for _ in range(_ROUNDS)]
         seconds = min(seconds for seconds, _ in runs)
-        told = f"export of {setting.entries:,} entries as {form}"
+        label = f"export of {setting.entries:,} entries as {form}"
         yield Row(
-            f"{told} / COPY of the same", f"{setting.entries / plain:,.0f}/s",
+            f"{label} / COPY of the same", f"{setting.entries / plain:,.0f}/s",
             f"{setting.entries / seconds:,.0f}/s", plain / seconds, at_least=0.8,
         )  # fmt: skip
         peak = max(peak for _, peak in runs)

@@ -50,13 +50,13 @@ def measure(setting: Setting) -> Iterator[Row]:
             "notifier", [sys.executable, "manage.py", "notifier"],
             **setting.machine.environment(NOTIFICATION_SECRETS_DIR=str(secrets)),
         )  # fmt: skip
-        yield _told(place, came, 50 // less)
+        yield _delay(place, came, 50 // less)
         yield _beside_a_dead_one(place, came, 10_000 // less)
         end(notifier)
     yield _begun()
 
 
-def _told(place: str, came: dict[str, list[float]], count: int) -> Row:
+def _delay(place: str, came: dict[str, list[float]], count: int) -> Row:
     """Withdraw one request after the other, and wait for the message about each but the first.
 
     That one also waits for the notifier to start.
@@ -70,9 +70,9 @@ def _told(place: str, came: dict[str, list[float]], count: int) -> Row:
         _until(lambda had=had: len(came["/told"]) > had)  # type: ignore[misc]  # mypy infers no lambda with a default
         waits.append(came["/told"][-1] - began)
     load = Load(latencies=waits[1:])
-    told = f"p50 {load.percentile(50):.2f} s, p95 {load.percentile(95):.2f} s"
+    figures = f"p50 {load.percentile(50):.2f} s, p95 {load.percentile(95):.2f} s"
     return Row(
-        "event → message handed over: p95 in seconds", f"{_TOLD_WITHIN:g} s", told,
+        "event → message handed over: p95 in seconds", f"{_TOLD_WITHIN:g} s", figures,
         load.percentile(95), at_most=_TOLD_WITHIN,
     )  # fmt: skip
 

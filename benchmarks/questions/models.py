@@ -119,9 +119,9 @@ def _webhooks(
         said = "\n".join(machine.log(name) for name in ("hooked", "models-worker", "mlflow"))
         raise TimeoutError(f"No version became visible by a webhook:\n{said}") from error
     waits = Load(latencies=[_visible_after(writer) for _ in range(count)])
-    told = f"p50 {waits.percentile(50) * 1000:.0f} ms, p95 {waits.percentile(95) * 1000:.0f} ms"
+    figures = f"p50 {waits.percentile(50) * 1000:.0f} ms, p95 {waits.percentile(95) * 1000:.0f} ms"
     yield Row(
-        "MLflow: registered → visible by webhook: p95 in seconds", "2 s", told,
+        "MLflow: registered → visible by webhook: p95 in seconds", "2 s", figures,
         waits.percentile(95), at_most=2,
     )  # fmt: skip
 
@@ -178,8 +178,8 @@ def _answers_alone(server: MlflowServer) -> None:
             while token is not None:
                 answer = http.get(call, params={**each, "page_token": token})
                 raw = answer.raise_for_status().content
-                told = re.search(rb'"next_page_token": "([^"]+)"', raw[-200:])
-                token = told[1].decode() if told else None
+                match = re.search(rb'"next_page_token": "([^"]+)"', raw[-200:])
+                token = match[1].decode() if match else None
 
 
 def _registry(server: MlflowServer) -> Registry:

@@ -37,14 +37,14 @@ def measure(setting: Setting) -> Iterator[Row]:
         _, one = _built(machine, "--project", "service-1")
         seconds, whole = _built(machine)
     plain = _compressing(machine)
-    told = f"pack of {size:,} change requests"
+    label = f"pack of {size:,} change requests"
     yield Row(
-        f"{told} / reading and compressing their entries once", f"{plain:.1f} s",
+        f"{label} / reading and compressing their entries once", f"{plain:.1f} s",
         f"{seconds:.1f} s", seconds / plain,
     )  # fmt: skip
     if size * 5 >= _MANY:  # of a smaller one the report and the start of Python are most
         goal = _GOAL * size / _MANY
-        yield Row(f"{told} / goal", f"{goal:.1f} s", f"{seconds:.1f} s", seconds / goal, at_most=1)
+        yield Row(f"{label} / goal", f"{goal:.1f} s", f"{seconds:.1f} s", seconds / goal, at_most=1)
     yield Row(
         "  its memory at the peak / that of a pack of one project", f"{one:.0f} MB",
         f"{whole:.0f} MB", whole / one, at_most=1.5,

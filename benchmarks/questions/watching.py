@@ -42,9 +42,9 @@ def measure(setting: Setting) -> Iterator[Row]:
     more = _memory(watcher.pid) - idle
     waits = Load(latencies=[_found_after(api, each) for each in range(20)])
     _until(lambda: not _is_writing())
-    told = f"p50 {waits.percentile(50) * 1000:.0f} ms, p95 {waits.percentile(95) * 1000:.0f} ms"
+    figures = f"p50 {waits.percentile(50) * 1000:.0f} ms, p95 {waits.percentile(95) * 1000:.0f} ms"
     yield Row(
-        f"change by hand → finding, {workloads:,} workloads: p95 in seconds", f"{_GOAL:g} s", told,
+        f"change by hand → finding, {workloads:,} workloads: p95 in seconds", f"{_GOAL:g} s", figures,
         waits.percentile(95), at_most=_GOAL,
     )  # fmt: skip
     yield Row(

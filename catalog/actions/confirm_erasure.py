@@ -8,7 +8,7 @@ from audit.personal import name_of
 from audit.privacy.models import Erasure
 from audit.privacy.states import ErasureVerb
 from audit.record import record
-from catalog.actions.request_erasure import refuse_held
+from catalog.actions.request_erasure import refuse_under_legal_hold
 from catalog.erasures import locked_erasure, moved
 from catalog.errors import NotPermitted
 from catalog.models import User
@@ -36,7 +36,7 @@ def confirm_erasure(erasure_id: int, *, by: User) -> Erasure:
             "else who may erase personal data does."
         )
     state = moved(erasure, ErasureVerb.CONFIRM)
-    refuse_held(erasure.account)
+    refuse_under_legal_hold(erasure.account)
     erasure.state, erasure.confirmed_by, erasure.confirmed_at = state, by, timezone.now()
     erasure.save(update_fields=["state", "confirmed_by", "confirmed_at"])
     record(

@@ -126,10 +126,10 @@ def _check_account(role: Role, user: User | None) -> None:
     if user is None or user.is_person:
         return
     only_people = {permission.codename for permission in ONLY_PEOPLE} & MANAGING
-    if held := only_people.intersection(role.permissions):
+    if refused := only_people.intersection(role.permissions):
         raise InvalidInput.of(
             "role",
-            f"The role {role.slug} holds {', '.join(sorted(held))}, which is for people, "
+            f"The role {role.slug} holds {', '.join(sorted(refused))}, which is for people, "
             "not for service accounts.",
         )
 
@@ -147,10 +147,10 @@ def _check_limits(
         raise InvalidInput.of(
             "environments", f"{', '.join(foreign)}: no environment of {project.slug}."
         )
-    if environments and (held := MANAGING.intersection(role.permissions)):
+    if environments and (refused := MANAGING.intersection(role.permissions)):
         raise InvalidInput.of(
             "environments",
-            f"The role {role.slug} holds {', '.join(sorted(held))}, which is about the whole project "
+            f"The role {role.slug} holds {', '.join(sorted(refused))}, which is about the whole project "
             "and cannot be limited to environments.",
         )
 

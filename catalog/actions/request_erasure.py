@@ -35,7 +35,7 @@ def request_erasure(person: User, *, basis: str, by: User) -> Erasure:
         )
     if basis not in ErasureBasis.values:
         raise InvalidInput.of("basis", f"The basis is one of {', '.join(ErasureBasis.values)}.")
-    refuse_held(person)
+    refuse_under_legal_hold(person)
     open_states = [ErasureState.REQUESTED, ErasureState.CONFIRMED]
     if Erasure.objects.filter(subject=person.pseudonym, state__in=open_states).exists():
         raise AlreadyExists("The erasure of this person's data is asked for already.")
@@ -54,7 +54,7 @@ def request_erasure(person: User, *, basis: str, by: User) -> Erasure:
     return erasure
 
 
-def refuse_held(person: User) -> None:
+def refuse_under_legal_hold(person: User) -> None:
     """Refuse while a legal hold keeps the person's data; no hold is placed until the transaction ends.
 
     Raises:

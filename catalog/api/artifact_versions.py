@@ -164,7 +164,7 @@ class ArtifactVersionsView(Endpoint):
         try:
             version, is_new = register_artifact_version(project, **fields, **source, by=self.caller)
         except DomainError as error:
-            error.fields = {_as_sent(name): told for name, told in error.fields.items()}
+            error.fields = {_as_sent(name): errors for name, errors in error.fields.items()}
             raise
         return self.written(document_of(version.pk), status=201 if is_new else 200)
 

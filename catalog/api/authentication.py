@@ -138,9 +138,9 @@ class TokenScope(BasePermission):
             return True
         required = Scope.READ if request.method in SAFE_METHODS else scope_of(view)
         if required not in token.scopes:
-            held = ", ".join(sorted(token.scopes)) or "none"
+            scopes = ", ".join(sorted(token.scopes)) or "none"
             raise NotPermitted(
-                f"This needs a token with the scope {str(required)!r}; this one has {held}.",
+                f"This needs a token with the scope {str(required)!r}; this one has {scopes}.",
                 extra={"required_scope": str(required)},
             )
         return True

@@ -23,8 +23,8 @@ def checked(form: forms.Form) -> dict[str, Any]:
         ValidationError: one holds what it cannot hold.
     """
     if not form.is_valid():
-        told: Any = form.errors
-        raise ValidationError(told)
+        errors: Any = form.errors
+        raise ValidationError(errors)
     return {name: value for name, value in form.cleaned_data.items() if value not in ("", None, [])}
 
 

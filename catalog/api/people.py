@@ -222,5 +222,5 @@ def _identities(person: User) -> Any:
 
 
 def _portal_permissions(person: User) -> list[str]:
-    held = [name.value for name in PortalPermission if person.has_perm(name.value)]
-    return [name.partition(".")[2] for name in held]
+    granted = [name.value for name in PortalPermission if person.has_perm(name.value)]
+    return [name.partition(".")[2] for name in granted]

@@ -40,13 +40,13 @@ class Away:
 
 def away_in(absences: Iterable[Absence], memberships: Iterable[Membership]) -> list[Away]:
     """Return the absences with who else has each role; ``memberships`` are those of the projects."""
-    held: Mapping[int, list[Membership]] = defaultdict(list)
+    by_person: Mapping[int, list[Membership]] = defaultdict(list)
     same: Mapping[tuple[int, int], dict[str, None]] = defaultdict(dict)
     absences = list(absences)
     gone = {each.person_id for each in absences}
     for each in memberships:
         if each.user_id is not None:
-            held[each.user_id].append(each)
+            by_person[each.user_id].append(each)
         members = each.team.members.all() if each.team else [each.user]
         for person in members:
             if person and person.pk not in gone:
@@ -60,7 +60,7 @@ def away_in(absences: Iterable[Absence], memberships: Iterable[Membership]) -> l
                     list(same[each.project_id, each.role_id]),
                     next((d for d in absence.deputies.all() if d.stands_for_id == each.pk), None),
                 )
-                for each in held[absence.person_id]
+                for each in by_person[absence.person_id]
             ],
         )
         for absence in absences
@@ -134,7 +134,9 @@ class ProjectAbsencesPage(ProjectPage):
         return {
             **super().context(),
             "away": away,
-            "form": self.deputy_form(away) if self.held.may(Permission.MANAGE_MEMBERS) else None,
+            "form": self.deputy_form(away)
+            if self.permissions.may(Permission.MANAGE_MEMBERS)
+            else None,
         }
 
     def deputy_form(self, away: Iterable[Away], data: Any = None) -> DeputyForm:

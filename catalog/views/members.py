@@ -48,12 +48,12 @@ class MembersPage(ProjectPage):
             .select_related("user", "team", "role", "created_by")
             .prefetch_related("environments")
         )
-        may_manage = self.held.may(Permission.MANAGE_MEMBERS)
+        may_manage = self.permissions.may(Permission.MANAGE_MEMBERS)
         return {
             **super().context(),
             "members": slice_of(roles, self.request, descending=True),
             "may_manage": may_manage,
-            "may_review": may_manage or self.held.may(Permission.VIEW_AUDIT),
+            "may_review": may_manage or self.permissions.may(Permission.VIEW_AUDIT),
             "form": GiveRoleForm(self.project) if may_manage else None,
         }
 
@@ -134,17 +134,17 @@ class ReachPage(ProjectPage):
 def _reach_of(
     people: Sequence[User], environments: Sequence[Environment], grants: Any
 ) -> list[Reach]:
-    held: dict[tuple[int, int], set[str]] = defaultdict(set)
+    granted: dict[tuple[int, int], set[str]] = defaultdict(set)
     found = grants.filter(user__in=people)
     for user, place, verb in found.values_list(
         "user_id", "content_object_id", "permission__codename"
     ):
-        held[user, place].add(verb)
+        granted[user, place].add(verb)
     return [
         Reach(
             one,
             [
-                [VERBS[verb] for verb in VERBS if verb in held[one.pk, place.pk]]
+                [VERBS[verb] for verb in VERBS if verb in granted[one.pk, place.pk]]
                 for place in environments
             ],
         )

@@ -94,7 +94,7 @@ class PersonPage(Page):
         return context | (self._in_full(person) if context["concerned"] else {})
 
     def _in_full(self, person: User) -> dict[str, Any]:
-        held = set(person.user_permissions.values_list("codename", flat=True))
+        granted = set(person.user_permissions.values_list("codename", flat=True))
         names = [name.value.partition(".")[2] for name in PortalPermission]
         return {
             "identities": person.identities.order_by("kind", "value"),
@@ -102,10 +102,10 @@ class PersonPage(Page):
             "portal_permissions": [
                 title
                 for name, title in PORTAL_TITLES.items()
-                if name.value.partition(".")[2] in held
+                if name.value.partition(".")[2] in granted
             ],
             "permissions_form": PortalPermissionsForm(
-                initial={"permissions": [name for name in names if name in held]}
+                initial={"permissions": [name for name in names if name in granted]}
             ),
         }
 

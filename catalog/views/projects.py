@@ -21,7 +21,6 @@ from catalog.forms.projects import (
     ProjectForm,
     RenameForm,
 )
-from catalog.held import Held, held_along, held_in, held_of
 from catalog.models import Environment, Project
 from catalog.permissions import (
     Permission,
@@ -30,7 +29,13 @@ from catalog.permissions import (
     require,
     require_portal,
 )
-from catalog.seen import project_with_held
+from catalog.project_permissions import (
+    ProjectPermissions,
+    permissions_column,
+    permissions_in,
+    permissions_of,
+)
+from catalog.seen import project_with_permissions
 from catalog.views.page import FormPage, Page
 from catalog.views.paging import slice_of
 
@@ -92,22 +97,22 @@ class ProjectPage(Page):
 
     tab = ""
 
-    _held_along: Held | None = None
+    _held_along: ProjectPermissions | None = None
 
     @cached_property
     def project(self) -> Project:
         """The project of the address; 404 for one that may not be seen."""
-        found = project_with_held(self.kwargs["slug"], caller=self.caller)
+        found = project_with_permissions(self.kwargs["slug"], caller=self.caller)
         if found is None:
             raise Http404("There is no such project.")
         project, self._held_along = found
         return project
 
     @cached_property
-    def held(self) -> Held:
+    def permissions(self) -> ProjectPermissions:
         """What whoever looks may do here."""
         project = self.project
-        return self._held_along or held_in(project, self.caller)
+        return self._held_along or permissions_in(project, self.caller)
 
     @property
     def crumbs(self) -> Crumbs:
@@ -123,7 +128,7 @@ class ProjectPage(Page):
         """Return what every page of a project shows."""
         return {
             "project": self.project,
-            "held": self.held,
+            "permissions": self.permissions,
             "crumbs": self.crumbs,
             "tabs": [self._tab(*tab) for tab in _TABS],
         }
@@ -138,7 +143,7 @@ class ProjectPage(Page):
         Raises:
             NotPermitted: they do not hold it on the project.
         """
-        if not self.held.may(permission):
+        if not self.permissions.may(permission):
             require(permission, self.caller, self.project)
 
 
@@ -205,13 +210,15 @@ class EnvironmentPart(ProjectPage):
     def environment(self) -> Environment:
         """The environment of the address; 404 for one that may not be seen."""
         visible = (
-            self.environments().select_related("project").annotate(held=held_along(self.caller))
+            self.environments()
+            .select_related("project")
+            .annotate(permissions=permissions_column(self.caller))
         )
         found = get_object_or_404(
             visible, project__slug=self.kwargs["slug"], name=self.kwargs["name"]
         )
-        told = found.held  # type: ignore[attr-defined]  # annotated
-        self._held_along = held_of(orjson.loads(told), self.caller)
+        granted = found.permissions  # type: ignore[attr-defined]  # annotated
+        self._held_along = permissions_of(orjson.loads(granted), self.caller)
         return found
 
     def environments(self) -> "QuerySet[Environment]":

@@ -49,7 +49,7 @@ class ProjectServiceAccountsPage(ProjectPage):
         return {
             **super().context(),
             "accounts": _listed(machines, self),
-            "may_manage": self.held.may(Permission.MANAGE_SERVICE_ACCOUNTS),
+            "may_manage": self.permissions.may(Permission.MANAGE_SERVICE_ACCOUNTS),
         }
 
 

@@ -18,7 +18,7 @@ def begin_putting_back(work: Work, *, why: str, by_freeze: bool = False) -> None
         LeaseLost: another worker holds it.
     """
     deployment = Deployment.objects.lock_with_request(work.deployment.pk)
-    work.still_held(deployment)
+    work.still_leased(deployment)
     if deployment.reason:
         return  # taken over from a worker that had begun
     turn_back(deployment, why=why)

@@ -17,7 +17,7 @@ def come_back_later(work: Work, at: datetime) -> None:
         LeaseLost: another worker holds it.
     """
     rows = Deployment.objects.select_for_update(of=("self",), no_key=True)
-    deployment = work.still_held(rows.get(pk=work.deployment.pk))
+    deployment = work.still_leased(rows.get(pk=work.deployment.pk))
     deployment.lease_holder = ""
     deployment.lease_until = timezone.now()
     deployment.try_again_at = at

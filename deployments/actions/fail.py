@@ -18,7 +18,7 @@ def fail(work: Work, *, refusals: list[str]) -> None:
         LeaseLost: another worker holds it.
     """
     deployment = Deployment.objects.lock_with_request(work.deployment.pk)
-    work.still_held(deployment)
+    work.still_leased(deployment)
     endings.fail(deployment, why=" ".join([deployment.reason, *(refusals or _outlook(deployment))]))
 
 

@@ -15,5 +15,5 @@ def finish(work: Work, *, what: str) -> None:
         LeaseLost: another worker holds it.
     """
     deployment = Deployment.objects.lock_with_request(work.deployment.pk)
-    work.still_held(deployment)
+    work.still_leased(deployment)
     endings.succeed(deployment, what=what)

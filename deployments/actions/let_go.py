@@ -15,7 +15,7 @@ def let_go(work: Work) -> None:
         pk=work.deployment.pk
     )
     try:
-        work.still_held(deployment)
+        work.still_leased(deployment)
     except LeaseLost:
         return
     deployment.lease_holder = ""

@@ -24,7 +24,7 @@ def note_no_answer(work: Work, *, why: str) -> None:
         LeaseLost: another worker holds it.
     """
     deployment = Deployment.objects.lock_with_request(work.deployment.pk)
-    work.still_held(deployment)
+    work.still_leased(deployment)
     now = timezone.now()
     deployment.tries += 1
     record(

@@ -80,9 +80,9 @@ def _in_words(before: Collection[Image], now: Collection[Image]) -> str:
     came = sorted(set(now) - set(before))
     replaced = {each.place for each in came}
     went = sorted({each.place for each in set(before) - set(now)} - replaced)
-    told = [f"{each.place} runs {each.digest or each.image}" for each in came]
-    told += [f"{place} runs no more" for place in went if place not in {e.place for e in now}]
-    if not told:
+    sentences = [f"{each.place} runs {each.digest or each.image}" for each in came]
+    sentences += [f"{place} runs no more" for place in went if place not in {e.place for e in now}]
+    if not sentences:
         return "the same as before is seen again" if now else "nothing runs there"
-    more = len(told) - MOST_TOLD
-    return "; ".join(told[:MOST_TOLD]) + (f"; and {more} more" if more > 0 else "")
+    more = len(sentences) - MOST_TOLD
+    return "; ".join(sentences[:MOST_TOLD]) + (f"; and {more} more" if more > 0 else "")

@@ -18,7 +18,7 @@ def wait_for_word(work: Work) -> None:
         LeaseLost: another worker holds it, or the report has come already.
     """
     deployment = Deployment.objects.lock_with_request(work.deployment.pk)
-    work.still_held(deployment)
+    work.still_leased(deployment)
     now = timezone.now()
     deployment.state = DeploymentState.WAITING
     deployment.lease_holder = ""

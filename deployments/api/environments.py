@@ -159,7 +159,7 @@ def _now(environment: Environment) -> dict[str, Any]:
         "runs": _documents(each for each in now.runs if each.verified),
         "barred": BarOnSerializer(barred_in([(environment, now)])[environment.pk], many=True).data,
         "may_begin": _may_begin(environment, at),
-        "lock": LockSerializer(held).data if (held := lock.first()) else None,
+        "lock": LockSerializer(standing_lock).data if (standing_lock := lock.first()) else None,
         "doubts": [each.sentence for each in now.doubts],
         "pinned": PinnedSerializer(pinned).data if pinned else None,
         "findings": FoundSerializer(findings_in(environment), many=True).data,
@@ -182,9 +182,9 @@ def observed(seen: Seen, now: Now) -> dict[str, Any]:
 
 def _may_begin(environment: Environment, at: datetime) -> dict[str, Any]:
     calendar = calendar_of(environment, at=at)
-    held = [hold.sentence for hold in of_calendar(calendar, at)]
-    opens = calendar.opening(at) if held else None
-    return MayBeginSerializer({"now": not held, "reasons": held, "next_opening": opens}).data
+    reasons = [hold.sentence for hold in of_calendar(calendar, at)]
+    opens = calendar.opening(at) if reasons else None
+    return MayBeginSerializer({"now": not reasons, "reasons": reasons, "next_opening": opens}).data
 
 
 def _documents(running: Iterable[Running]) -> list[dict[str, Any]]:

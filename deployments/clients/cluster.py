@@ -223,11 +223,11 @@ class RunningContainer:
     @property
     def runs_as(self) -> str | None:
         """The digest of the image that it runs; None while nobody can tell."""
-        told = self.image.rpartition("@")[2] if "@" in self.image else ""
-        if not told or not self.image_id:
+        specified = self.image.rpartition("@")[2] if "@" in self.image else ""
+        if not specified or not self.image_id:
             return self.digest
-        is_as_told = self.runs(told)
-        return self.digest if is_as_told is False else told if is_as_told else None
+        is_as_told = self.runs(specified)
+        return self.digest if is_as_told is False else specified if is_as_told else None
 
 
 @dataclass(frozen=True)

@@ -116,7 +116,7 @@ def _containers(pod: Object, *, is_new: bool) -> Iterable[RunningContainer]:
             seen = reported.get(container["name"]) or {}
             image_id = seen.get("imageID") or ""
             begun = moment(((seen.get("state") or {}).get("running") or {}).get("startedAt"))
-            told = _image_set_at(pod, kind, container["name"])
+            specified = _image_set_at(pod, kind, container["name"])
             yield RunningContainer(
                 pod=pod["metadata"]["name"],
                 container=container["name"],
@@ -127,7 +127,7 @@ def _containers(pod: Object, *, is_new: bool) -> Iterable[RunningContainer]:
                 new=is_new,
                 terminating="deletionTimestamp" in pod["metadata"],
                 started_at=begun,
-                started_as_told=begun is not None and told is not None and begun >= told,
+                started_as_told=begun is not None and specified is not None and begun >= specified,
             )
 
 

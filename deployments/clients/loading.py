@@ -83,14 +83,14 @@ def refusals_of(events: Iterable[Object], since: datetime) -> tuple[str, ...]:
     Of a canary that cannot be made the status says nothing, nor of an address that nothing loads; each error
     of a reconciliation is an event (``InferenceServiceReconciler.Reconcile``).
     """
-    told = [
+    messages = [
         (when, str(each.get("message") or "").strip().rstrip("."))
         for each in events
         if each.get("reason") == "InternalError"
         and (when := moment(each.get("lastTimestamp"))) is not None
         and when >= since
     ]
-    return tuple(message for _, message in sorted(told, reverse=True) if message)
+    return tuple(message for _, message in sorted(messages, reverse=True) if message)
 
 
 _NOTHING = RolloutStatus(phase=RolloutPhase.PROGRESSING, reason="")
@@ -117,11 +117,11 @@ def _failure(look: Look) -> str:
     if transition != "InvalidSpec" and (look.child is None or not carries(look.child, look.wanted)):
         return ""
     info = status.get("lastFailureInfo") or {}
-    told = f"KServe cannot serve the model: {info.get('reason') or transition}"
+    sentence = f"KServe cannot serve the model: {info.get('reason') or transition}"
     if info.get("exitCode"):
-        told += f", exit code {info['exitCode']}"
+        sentence += f", exit code {info['exitCode']}"
     message = str(info.get("message") or "").strip().rstrip(".")
-    return f"{told} ({message})." if message else f"{told}."
+    return f"{sentence} ({message})." if message else f"{sentence}."
 
 
 def _canary_status(live: Object, name: str) -> Object:

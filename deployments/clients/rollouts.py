@@ -87,10 +87,12 @@ def if_steady(
         since = _ready_since(pod)
         if since is None or since + needed > at:
             left = round(needed.total_seconds())
-            told = f"Pod {name} is ready and must stay so for {left} second{'s'[: left != 1]}."
+            sentence = f"Pod {name} is ready and must stay so for {left} second{'s'[: left != 1]}."
             if ran:
-                told += f" It ended by itself after {round(ran.total_seconds())} seconds before."
-            return replace(seen, phase=RolloutPhase.PROGRESSING, reason=told)
+                sentence += (
+                    f" It ended by itself after {round(ran.total_seconds())} seconds before."
+                )
+            return replace(seen, phase=RolloutPhase.PROGRESSING, reason=sentence)
     return seen
 
 
@@ -135,8 +137,8 @@ def with_reasons(
     seen = replace(seen, problems=problems)
     progressing = condition(live, "Progressing")
     if progressing.get("reason") == "ProgressDeadlineExceeded":
-        told = sentence_of(problems[0]) if problems else progressing.get("message", "")
-        reason = f"The cluster gave up waiting (ProgressDeadlineExceeded). {told}"
+        sentence = sentence_of(problems[0]) if problems else progressing.get("message", "")
+        reason = f"The cluster gave up waiting (ProgressDeadlineExceeded). {sentence}"
         return replace(seen, phase=RolloutPhase.FAILED, reason=reason)
     refused = condition(live, "ReplicaFailure")
     if refused.get("status") == "True":
@@ -157,11 +159,11 @@ def _without_pods(
     Old pods that go may make room within a quota. Nothing but another pod satisfies Pod Security.
     """
     message = refused.get("message", "")
-    told = f"The cluster does not take its pods: {message}"
+    sentence = f"The cluster does not take its pods: {message}"
     since = moment(refused.get("lastTransitionTime"))
     is_late = since is not None and since + patience <= at
     is_over = is_late or _POD_SECURITY in message
-    return replace(seen, phase=RolloutPhase.FAILED if is_over else seen.phase, reason=told)
+    return replace(seen, phase=RolloutPhase.FAILED if is_over else seen.phase, reason=sentence)
 
 
 def _is_hopeless(problem: PodProblem, at: datetime, patience: timedelta) -> bool:
@@ -214,22 +216,22 @@ def sentence_of(problem: PodProblem) -> str:
     """Say a problem so that it may stand on a page."""
     if not problem.container:
         return f"Pod {problem.pod} finds no node: {problem.message or problem.reason}."
-    told = f"Container {problem.container} of pod {problem.pod} does not run: {problem.reason}"
+    sentence = f"Container {problem.container} of pod {problem.pod} does not run: {problem.reason}"
     if problem.exit_code is not None:
-        told += f", it ended with exit code {problem.exit_code}"
+        sentence += f", it ended with exit code {problem.exit_code}"
         if problem.restarts:
-            told += f" and was started again {problem.restarts} times"
+            sentence += f" and was started again {problem.restarts} times"
     if problem.message:
-        told += f" ({problem.message.rstrip('.')})"
-    return told + "."
+        sentence += f" ({problem.message.rstrip('.')})"
+    return sentence + "."
 
 
 def warnings_of(events: Iterable[Object], about: Iterable[Object]) -> tuple[str, ...]:
     """Tell the latest warnings about some objects, newest first, each once."""
     uids = {each["metadata"]["uid"] for each in about}
-    told = [each for each in events if each["involvedObject"].get("uid") in uids]
-    told.sort(key=_when, reverse=True)
-    sentences = [f"{each.get('reason', '')}: {each.get('message', '')}" for each in told]
+    own_events = [each for each in events if each["involvedObject"].get("uid") in uids]
+    own_events.sort(key=_when, reverse=True)
+    sentences = [f"{each.get('reason', '')}: {each.get('message', '')}" for each in own_events]
     return tuple(dict.fromkeys(sentences))[:_MOST_WARNINGS]
 
 

@@ -92,14 +92,14 @@ class WatchCalls(ApiServer):
                 text = (response.read() or b"").decode("utf-8", "replace")
                 raise self._refusal(response.status, text, about)
             for line in _lines(response.response.stream(65_536)):
-                yield self._told(line, about)
+                yield self._change_in(line, about)
         except HTTPError as error:
             raise answers.not_reached(self._host, error) from error
         finally:
             # An open watch would go on streaming into a connection that others would then get.
             response.response.close()
 
-    def _told(self, line: bytes, about: str) -> Change:
+    def _change_in(self, line: bytes, about: str) -> Change:
         event = self._read(line.decode("utf-8", "replace"))
         live = event.get("object") or {}
         if event.get("type") == "ERROR":

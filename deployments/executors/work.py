@@ -122,7 +122,7 @@ class Work:
 
     # ── the lease ────────────────────────────────────────────────────────────────────────────────
 
-    def still_held(self, deployment: Deployment) -> Deployment:
+    def still_leased(self, deployment: Deployment) -> Deployment:
         """Return the row, which the caller has locked, if it is still ours.
 
         Raises:
@@ -133,7 +133,7 @@ class Work:
         return deployment
 
     @contextmanager
-    def held(self) -> Iterator[Deployment]:
+    def leased(self) -> Iterator[Deployment]:
         """Open a short transaction in which the deployment is locked and ours, and renew the lease.
 
         Raises:
@@ -141,7 +141,7 @@ class Work:
         """
         with transaction.atomic(durable=True):
             rows = Deployment.objects.select_for_update(of=("self",), no_key=True)
-            deployment = self.still_held(rows.get(pk=self.deployment.pk))
+            deployment = self.still_leased(rows.get(pk=self.deployment.pk))
             deployment.change_request = self.change_request
             deployment.lease_until = lease_end()
             deployment.save(update_fields=["lease_until"])
@@ -154,7 +154,7 @@ class Work:
         Raises:
             MayNotGoOn: nobody should change it so.
         """
-        with self.held():
+        with self.leased():
             self._refuse_to_go_on()
 
     def _refuse_to_go_on(self, *, within: float = 0.0) -> None:
@@ -189,7 +189,7 @@ class Work:
 
     def begin(self, step: DeploymentStep) -> None:
         """Show that a step is being done."""
-        with self.held():
+        with self.leased():
             self._refuse_to_go_on(within=STOP_SEEN_WITHIN)
             step.state = StepState.RUNNING
             step.started_at = step.started_at or timezone.now()
@@ -200,14 +200,14 @@ class Work:
         if plain(sentence) == step.sentence:
             self.keep()
             return
-        with self.held():
+        with self.leased():
             self._refuse_to_go_on(within=STOP_SEEN_WITHIN)
             step.sentence = plain(sentence)
             step.save(update_fields=["sentence"])
 
     def remember(self, step: DeploymentStep, **facts: Any) -> None:
         """Write down what whoever goes on with the step must know."""
-        with self.held():
+        with self.leased():
             step.record = step.record | facts
             step.save(update_fields=["record"])
 
@@ -215,7 +215,7 @@ class Work:
         """Ask people, once: the event is about the change request, and tells them."""
         if "asked" in step.record:
             return
-        with self.held():
+        with self.leased():
             step.record = step.record | {"asked": True}
             step.save(update_fields=["record"])
             record(event, subject=self.change_request, by=the_portal(), **facts)
@@ -230,7 +230,7 @@ class Work:
         **facts: Any,
     ) -> None:
         """Close a step, with its event; the target answered, so the count of tries begins anew."""
-        with self.held() as deployment:
+        with self.leased() as deployment:
             self._close(step, StepState.DONE, sentence)
             step.record = step.record | (keep_in_mind or {})
             step.save()
@@ -242,7 +242,7 @@ class Work:
 
     def failed(self, step: DeploymentStep, sentence: str) -> None:
         """Close a step that was refused while the others go on."""
-        with self.held():
+        with self.leased():
             self._close(step, StepState.FAILED, sentence)
             step.save()
 
@@ -256,7 +256,7 @@ class Work:
         """Move the change request on to being verified, once."""
         with transaction.atomic(durable=True):
             deployment = Deployment.objects.lock_with_request(self.deployment.pk)
-            self.still_held(deployment)
+            self.still_leased(deployment)
             if deployment.change_request.state == ChangeRequestState.DEPLOYING:
                 progress.verify(deployment.change_request, by=the_portal())
             self.deployment.change_request = deployment.change_request

@@ -7,7 +7,7 @@ from functools import cached_property
 from catalog.models import Environment, Tier
 from deployments.models import WorkloadBinding
 from deployments.observation.mirror import Observation
-from deployments.observation.seen import Image, Told, Workload
+from deployments.observation.seen import Image, SpecifiedImage, Workload
 from deployments.running import Running
 
 Place = tuple[str, str, str]
@@ -23,7 +23,7 @@ class Bound:
     """What was put there last; None before the first time."""
     images: Sequence[Image]
     """What its pods run; usually one."""
-    told: Told | None
+    specified: SpecifiedImage | None
     """What the workload was told to run there; None where there is no such workload or container."""
     workload: Workload | None
     trouble: str
@@ -72,12 +72,14 @@ class Situation:
     def _bound(self, binding: WorkloadBinding) -> Bound:
         owner = (binding.workload_kind, binding.workload)
         workload = self._workloads.get(owner)
-        told = workload.told if workload else ()
+        specified = workload.specified if workload else ()
         return Bound(
             binding=binding,
             approved=self.approved.get(binding.artifact.name),
             images=self._images.get((*owner, binding.container), []),
-            told=next((each for each in told if each.container == binding.container), None),
+            specified=next(
+                (each for each in specified if each.container == binding.container), None
+            ),
             workload=workload,
             trouble=self.observation.troubles.get(owner, ""),
         )

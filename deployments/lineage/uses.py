@@ -113,7 +113,7 @@ class _Named:
     """Who names one of the states, by id."""
 
     versions: set[int]
-    itself: set[int]
+    direct: set[int]
     """Data sets in the catalog: one of the states each."""
     releases: dict[int, set[int]] = field(default_factory=dict)
     """Versions in releases of which a report as a whole names it: version → releases."""
@@ -121,7 +121,7 @@ class _Named:
     @property
     def everybody(self) -> set[int]:
         """Every version that may have been made from it."""
-        return self.versions | self.itself | self.releases.keys()
+        return self.versions | self.direct | self.releases.keys()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -169,14 +169,14 @@ def _named(states: Sequence[State], reader: User) -> _Named:
     digests = spelt(states)
     records = ModelVersion.objects.visible_to(reader).filter(records_with(digests))
     reports = Evidence.objects.visible_to(reader).filter(reports_with(digests))
-    itself = ArtifactVersion.objects.visible_to(reader).filter(
+    direct = ArtifactVersion.objects.visible_to(reader).filter(
         artifact__kind=ArtifactKind.DATASET, digest__in=digests
     )
     said = list(reports.values_list("pk", "artifact_version_id", "release_id"))
     named = _Named(
         versions={pk for pk in records.values_list("artifact_version_id", flat=True) if pk}
         | {version for _, version, _ in said if version},
-        itself=set(itself.values_list("pk", flat=True)),
+        direct=set(direct.values_list("pk", flat=True)),
     )
     items = ReleaseItem.objects.filter(
         release__in=_releases_that_say_so(said),
@@ -244,7 +244,7 @@ def _shown(
     remarks: list[str],
 ) -> list[ArtifactVersion]:
     """Return what serves or comes, and the newest of the rest; one query."""
-    urgent = {each.version for each in places} | named.itself
+    urgent = {each.version for each in places} | named.direct
     urgent |= {item.artifact_version_id for each in requests for item in each.release.items.all()}
     others = sorted(named.everybody - urgent, reverse=True)
     if len(others) > most:
@@ -260,7 +260,7 @@ def _use(known: Known, states: Sequence[State], named: _Named) -> Use | None:
     """Return the use; None for a version whose newest reports name none of the states any more."""
     version = known.version
     direct = list(_through(known, states))
-    if version.pk in named.itself:
+    if version.pk in named.direct:
         direct.append("the data itself, in the catalog")
     releases = named.releases.get(version.pk, set())
     if not direct and not releases:

@@ -83,8 +83,8 @@ def courses_of(environment: Environment, arrivals: Sequence[Arrival]) -> list[Co
     rows = Evidence.objects.filter(
         kind="metrics", artifact_version__in={each.version_id for each in arrivals}
     ).order_by("-id")
-    told = rows.values_list("artifact_version", "added_at", "facts")[:MOST_REPORTS]
-    for version, at, facts in reversed(told):
+    newest = rows.values_list("artifact_version", "added_at", "facts")[:MOST_REPORTS]
+    for version, at, facts in reversed(newest):
         if facts.get("environment", environment.name) == environment.name:
             reports[version].append((at, dict(_numbers(facts))))
     points: dict[str, list[Point]] = defaultdict(list)

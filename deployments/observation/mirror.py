@@ -91,5 +91,5 @@ def _observation(pods: Iterable[Pod], workloads: Iterable[Workload]) -> Observat
     return Observation(
         images=tuple(sorted(images)),
         workloads=tuple(sorted(workloads, key=lambda each: (each.kind, each.name))),
-        troubles={owner: min(told) for owner, told in sorted(troubles.items())},
+        troubles={owner: min(sentences) for owner, sentences in sorted(troubles.items())},
     )

@@ -61,7 +61,7 @@ class Pod:
 
 
 @dataclass(frozen=True, slots=True, order=True)
-class Told:
+class SpecifiedImage:
     """What a workload was last told to run in one place, and by whom."""
 
     workload_kind: str
@@ -81,7 +81,7 @@ class Workload:
 
     kind: str
     name: str
-    told: tuple[Told, ...]
+    specified: tuple[SpecifiedImage, ...]
     is_short: bool
     """Whether fewer pods are ready than there should be."""
     is_stopped: bool
@@ -158,13 +158,13 @@ def workload_of(kind: str, live: Object) -> Workload:
     return Workload(
         kind=kind,
         name=name,
-        told=tuple(sorted(_told(kind, name, live), key=lambda each: each.container)),
+        specified=tuple(sorted(_specified(kind, name, live), key=lambda each: each.container)),
         is_short=runs_always and ready < wanted,
         is_stopped=runs_always and wanted == 0,
     )
 
 
-def _told(kind: str, name: str, live: Object) -> Iterator[Told]:
+def _specified(kind: str, name: str, live: Object) -> Iterator[SpecifiedImage]:
     pod = template_of(WorkloadKind(kind), live).get("spec") or {}
     for part in ("initContainers", "containers"):
         for each in pod.get(part) or []:
@@ -172,7 +172,7 @@ def _told(kind: str, name: str, live: Object) -> Iterator[Told]:
             owners = cluster_objects.image_owners(kind, live, part, each["name"])
             by, at = _last_of(owners)
             digest = image.rpartition("@")[2] if "@" in image else ""
-            yield Told(kind, name, each["name"], image, digest, by, at)
+            yield SpecifiedImage(kind, name, each["name"], image, digest, by, at)
 
 
 def _service_of(kind: str, live: Object) -> Workload:
@@ -182,8 +182,8 @@ def _service_of(kind: str, live: Object) -> Workload:
     by, at = _last_of(cluster_objects.owners_of(live, *model))
     is_stopped = inference.annotations_of(live).get(inference.STOP) == "true"
     ready = cluster_objects.condition(live, "Ready").get("status") == "True"
-    told = Told(kind, name, "", predictor.storage_uri, predictor.digest, by, at)
-    return Workload(kind, name, (told,), is_short=not ready, is_stopped=is_stopped)
+    specified = SpecifiedImage(kind, name, "", predictor.storage_uri, predictor.digest, by, at)
+    return Workload(kind, name, (specified,), is_short=not ready, is_stopped=is_stopped)
 
 
 def _last_of(owners: Iterable[cluster_objects.Owner]) -> tuple[str, datetime | None]:

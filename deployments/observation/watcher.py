@@ -157,20 +157,20 @@ def _connects_to(target: Target) -> Callable[[], WatchedCluster]:
 def take_lead(name: str) -> bool:
     """Take or renew the lease of the one watcher; return whether this one has it."""
     now = timezone.now()
-    held = Watcher.objects.filter(pk=1).first()
-    if held is not None and held.lease_until > now:
-        if held.holder != name:
+    leader = Watcher.objects.filter(pk=1).first()
+    if leader is not None and leader.lease_until > now:
+        if leader.holder != name:
             return False
-        if held.lease_until - now > LEASE - RENEW_AFTER:
+        if leader.lease_until - now > LEASE - RENEW_AFTER:
             return True
     with transaction.atomic():
         Watcher.objects.bulk_create([Watcher(pk=1, lease_until=now)], ignore_conflicts=True)
-        held = Watcher.objects.select_for_update(no_key=True).get(pk=1)
-        if held.holder != name and held.lease_until > now:
+        leader = Watcher.objects.select_for_update(no_key=True).get(pk=1)
+        if leader.holder != name and leader.lease_until > now:
             return False
-        silent_since = held.lease_until if held.holder not in {"", name} else None
-        held.holder, held.lease_until = name, now + LEASE
-        held.save()
+        silent_since = leader.lease_until if leader.holder not in {"", name} else None
+        leader.holder, leader.lease_until = name, now + LEASE
+        leader.save()
     if silent_since is not None:
         note_gap(silent_since)
     return True

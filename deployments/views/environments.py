@@ -88,15 +88,15 @@ class EnvironmentPage(EnvironmentPart):
             "past": [self._attempt(each, now.release_id, may_submit=may_submit) for each in past],
             "waiting": [row_of(each, ask=held_up_by(each), with_risk=False) for each in waiting],
             "may_submit": may_submit,
-            "may_audit": self.held.may(Permission.VIEW_AUDIT),
-            "may_manage": self.held.may(Permission.MANAGE_PROJECT),
+            "may_audit": self.permissions.may(Permission.VIEW_AUDIT),
+            "may_manage": self.permissions.may(Permission.MANAGE_PROJECT),
             "may_activate": self._may(Permission.ACTIVATE_POLICY),
         }
 
     def _may(self, permission: Permission) -> bool:
         """Return whether whoever looks holds the verb here; in a retired environment nobody does."""
         in_use = self.environment.retired_at is None
-        return in_use and self.held.may(permission, self.environment.pk)
+        return in_use and self.permissions.may(permission, self.environment.pk)
 
     def _waiting(self) -> tuple[list[ChangeRequest], ChangeRequest | None]:
         """Return what is on its way here, and the rollback that the environment is pinned to; one query."""
@@ -176,8 +176,8 @@ class EnvironmentPage(EnvironmentPart):
     ) -> Iterator[tuple[str, str]]:
         """Yield what has to be done before a release can come here, each with its page for those who may."""
         here = [self.project.slug, self.environment.name]
-        manages = self.held.may(Permission.MANAGE_PROJECT)
-        chooses = self.held.may(Permission.ACTIVATE_POLICY, self.environment.pk)
+        manages = self.permissions.may(Permission.MANAGE_PROJECT)
+        chooses = self.permissions.may(Permission.ACTIVATE_POLICY, self.environment.pk)
         if reached["target"] is None:
             page = reverse("deployments:set-target", args=here)
             yield "Say how it is reached", page if manages else ""
@@ -189,7 +189,10 @@ class EnvironmentPage(EnvironmentPart):
             yield "Choose the policy", page if chooses else ""
         if not self.project.releases.exists():
             page = reverse("releases:new-release", args=here[:1])
-            yield "Seal a first release", page if self.held.may(Permission.SEAL_RELEASE) else ""
+            yield (
+                "Seal a first release",
+                page if self.permissions.may(Permission.SEAL_RELEASE) else "",
+            )
 
     def _bindable(self, test: TargetTest, target: Target) -> list[dict[str, Any]]:
         """Return the containers that nothing is bound to, each with the way to bind it."""

@@ -8,9 +8,9 @@ from django.shortcuts import get_object_or_404, redirect
 from django.urls import reverse
 from django.utils.functional import cached_property
 
-from catalog.held import held_in
 from catalog.models import Project
 from catalog.permissions import Permission
+from catalog.project_permissions import permissions_in
 from catalog.views.page import Page, PageAction
 from catalog.views.paging import slice_of
 from deployments.actions.accept_finding import accept_finding
@@ -57,18 +57,18 @@ class FindingPage(Page):
         finding.refresh_from_db(fields=["state", "comment", "settled_at", "accepted_until"])
         project, environment = finding.project, finding.environment
         assert project is not None and environment is not None  # noqa: S101, PT018 -- of what runs
-        held, kind = held_in(project, self.caller), known_kinds().get(finding.kind)
+        permissions, kind = permissions_in(project, self.caller), known_kinds().get(finding.kind)
         stands = finding.state != FindingState.SETTLED
-        may_ask = stands and held.may(Permission.SUBMIT_CHANGE, environment.pk)
+        may_ask = stands and permissions.may(Permission.SUBMIT_CHANGE, environment.pk)
         place = reverse("deployments:environment", args=[project.slug, environment.name])
         return {
             "row": FindingRow(finding),
             "closes": kind.closes if kind else "",
             "may_restore": may_ask and kind is not None and kind.can_restore,
             "may_adopt": may_ask and kind is not None and kind.can_adopt,
-            "may_register": held.may(Permission.REGISTER_ARTIFACT),
+            "may_register": permissions.may(Permission.REGISTER_ARTIFACT),
             "may_accept": finding.state == FindingState.OPEN
-            and held.may(Permission.DEPLOY, environment.pk),
+            and permissions.may(Permission.DEPLOY, environment.pk),
             "restore_form": ReasonForm(auto_id="id_restore_%s"),
             "adopt_form": ReasonForm(auto_id="id_adopt_%s"),
             "accept_form": AcceptForm(auto_id="id_accept_%s"),

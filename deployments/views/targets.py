@@ -28,7 +28,7 @@ class TestedLive(EnvironmentPage):
         return {
             "project": self.project,
             "environment": self.environment,
-            "may_manage": self.held.may(Permission.MANAGE_PROJECT),
+            "may_manage": self.permissions.may(Permission.MANAGE_PROJECT),
             **self._reached(),
         }
 

@@ -20,7 +20,7 @@ import httpx
 from devkit.control_plane.starting import wait_until
 from devkit.sandbox_cluster.cluster import Cluster, Pace
 from devkit.sandbox_cluster.controllers import events, pods
-from devkit.sandbox_cluster.controllers.containers import Told
+from devkit.sandbox_cluster.controllers.containers import PodEvent
 from devkit.sandbox_cluster.resources import POD
 from devkit.sandbox_cluster.store import now
 
@@ -140,8 +140,8 @@ class PlayedNode:
             self._remove(life.pod)
             return
         report = pods.looked_after(self._cluster, life.pod, life.attempts)
-        for told in report.events:
-            self._tell(life.pod, told)
+        for event in report.events:
+            self._tell(life.pod, event)
         life.due = None if report.wait is None else self._in(report.wait)
         self._report(life, report.status)
 
@@ -159,9 +159,9 @@ class PlayedNode:
         whom = {"uid": pod["metadata"]["uid"]}
         self._send("DELETE", _path(pod), {"gracePeriodSeconds": 0, "preconditions": whom})
 
-    def _tell(self, pod: Object, told: Told) -> None:
+    def _tell(self, pod: Object, event: PodEvent) -> None:
         body = events.written(
-            POD, pod, told.reason, told.message, source="kubelet", warning=told.warning
+            POD, pod, event.reason, event.message, source="kubelet", warning=event.warning
         )
         # Names are taken once, and the same may happen again.
         body["metadata"]["name"] += f".{time.monotonic_ns():x}"

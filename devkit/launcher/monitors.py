@@ -61,7 +61,7 @@ class Monitors:
         """Write both configurations (JSON is YAML): what is scraped by job, and who is told."""
         private_directory(self.home)
         jobs = [_job(name, address) for name, address in scraped.items()]
-        told = [{"static_configs": [{"targets": [f"127.0.0.1:{self.alertmanager_port}"]}]}]
+        alertmanagers = [{"static_configs": [{"targets": [f"127.0.0.1:{self.alertmanager_port}"]}]}]
         self._write(
             "prometheus.yml",
             {
@@ -69,7 +69,7 @@ class Monitors:
                 # An installed portal comes without the files beside it.
                 "rule_files": [str(path) for path in self.rules if path.is_file()],
                 "scrape_configs": jobs,
-                "alerting": {"alertmanagers": told},
+                "alerting": {"alertmanagers": alertmanagers},
             },
         )
         webhook = {

@@ -164,12 +164,12 @@ def _complaints_of_canary(canary: Object, stable: Object) -> Iterator[str]:
 class Unserved(Exception):
     """The controller cannot make anything of a predictor.
 
-    ``reason`` and ``told`` are what the service's ``modelStatus`` says of it; empty where it says nothing.
+    ``reason`` and ``failure_message`` are what the service's ``modelStatus`` says of it, if anything.
     """
 
     message: str
     reason: str = ""
-    told: str = ""
+    failure_message: str = ""
 
 
 LOADABLE = ("gs://", "s3://", "pvc://", "file://", "https://", "http://", "hdfs://", "webhdfs://",

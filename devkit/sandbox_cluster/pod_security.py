@@ -15,15 +15,15 @@ _LEVELS = ("privileged", "baseline", "restricted")
 def refusal(namespace: Object, pod_spec: Object) -> str:
     """Return why the namespace takes no such pod; empty if it does."""
     labels = namespace["metadata"].get("labels") or {}
-    told = _violations(labels.get(ENFORCE, "privileged"), pod_spec)
-    return f"violates PodSecurity {told}" if told else ""
+    violations = _violations(labels.get(ENFORCE, "privileged"), pod_spec)
+    return f"violates PodSecurity {violations}" if violations else ""
 
 
 def warning(namespace: Object, pod_spec: Object) -> str:
     """Return what whoever writes a pod, or something that makes pods, is warned of."""
     labels = namespace["metadata"].get("labels") or {}
-    told = _violations(labels.get(WARN) or labels.get(ENFORCE, "privileged"), pod_spec)
-    return f"would violate PodSecurity {told}" if told else ""
+    violations = _violations(labels.get(WARN) or labels.get(ENFORCE, "privileged"), pod_spec)
+    return f"would violate PodSecurity {violations}" if violations else ""
 
 
 def _violations(level: str, pod_spec: Object) -> str:

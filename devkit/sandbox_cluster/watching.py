@@ -61,8 +61,8 @@ class Watch:
         changes = self._store.since(self._revision)
         if changes:
             self._revision = changes[-1].revision
-        told = (self._tell(change) for change in changes)
-        return [line for line in told if line is not None]
+        lines = (self._tell(change) for change in changes)
+        return [line for line in lines if line is not None]
 
     def _present(self) -> list[bytes]:
         """Everything that is there now, as ADDED."""

@@ -35,8 +35,8 @@ class TrustForm(forms.Form):
         last = list(kind.identity)[-1]
         self.parts = {f"claims.{name}": name for name in kind.identity}
         for field, name in self.parts.items():
-            told = kind.where if name == last else ""
-            self.fields[field] = forms.CharField(label=name, max_length=500, help_text=told)
+            help_text = kind.where if name == last else ""
+            self.fields[field] = forms.CharField(label=name, max_length=500, help_text=help_text)
         further = ", ".join(kind.further)
         self.fields[
             "claims"

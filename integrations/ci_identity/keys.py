@@ -87,10 +87,12 @@ def fetched(issuer: str) -> Keys:
     Raises:
         Unavailable: why it does not tell them, in words.
     """
-    told = _document(f"{issuer.rstrip('/')}/.well-known/openid-configuration")
-    if told.get("issuer") != issuer:
-        raise Unavailable(f"What answers at {issuer} calls itself {told.get('issuer')!r:.200}.")
-    found = read_keys(_document(str(told.get("jwks_uri"))))
+    discovery = _document(f"{issuer.rstrip('/')}/.well-known/openid-configuration")
+    if discovery.get("issuer") != issuer:
+        raise Unavailable(
+            f"What answers at {issuer} calls itself {discovery.get('issuer')!r:.200}."
+        )
+    found = read_keys(_document(str(discovery.get("jwks_uri"))))
     if not found:
         raise Unavailable(f"{issuer} shows no key that can be used.")
     return found

@@ -158,8 +158,8 @@ def _fitting(trusts: Sequence[Trust], claims: Claims) -> list[Trust]:
     return allowed
 
 
-def told_of(trust: Trust, claims: Mapping[str, Any]) -> str:
+def run_in_words(trust: Trust, claims: Mapping[str, Any]) -> str:
     """Return which run it was, for the log."""
     kind = known()[trust.kind]
-    told = ((name.rpartition("/")[2], kind.said(claims, name)) for name in kind.told)
-    return ", ".join(f"{name} {value}" for name, value in told if value)[:500]
+    shown = ((name.rpartition("/")[2], kind.said(claims, name)) for name in kind.logged_claims)
+    return ", ".join(f"{name} {value}" for name, value in shown if value)[:500]

@@ -398,8 +398,8 @@ def spoken_of(identity: str) -> str:
         claims = json.loads(urlsafe_b64decode(identity.split(".")[1] + "=="))
     except (ValueError, IndexError):
         return "not known by a token that can be read"
-    told = [f"{name} {claims[name]}" for name in IDENTIFYING if claims.get(name)]
-    return ", ".join([f"issuer {claims.get('iss')}", *told])
+    identifying = [f"{name} {claims[name]}" for name in IDENTIFYING if claims.get(name)]
+    return ", ".join([f"issuer {claims.get('iss')}", *identifying])
 
 
 def seconds_until(end: str, date: str | None) -> float:
@@ -486,8 +486,8 @@ def said_by(*command: str) -> str:
     """Return what a program of the CI prints."""
     done = run(*command)
     if done is None or done.returncode or not done.stdout.strip():
-        told = done.stderr.strip() if done else "it is not installed"
-        raise Stop(NOT_TOLD, f"{command[0]} gave no identity token: {told}.")
+        why = done.stderr.strip() if done else "it is not installed"
+        raise Stop(NOT_TOLD, f"{command[0]} gave no identity token: {why}.")
     return str(done.stdout).strip()
 
 
@@ -758,8 +758,8 @@ def of_buildx(path: str) -> dict[str, Any] | None:
     if not path.endswith(".json") or os.path.getsize(path) > 1_000_000:
         return None
     try:
-        told = json.loads(read_text(path))
-        digest, name = told["containerimage.digest"], told["image.name"]
+        metadata = json.loads(read_text(path))
+        digest, name = metadata["containerimage.digest"], metadata["image.name"]
     except (ValueError, KeyError, TypeError):
         return None
     return of_image(re.sub(r":[\w.-]+$", "", name.partition(",")[0]), digest)
@@ -830,8 +830,11 @@ def register(portal: Portal, what: str, settings: argparse.Namespace) -> dict[st
     except Stop as stop:
         wrong = stop.problem.get("errors", {})
         if "artifact" in wrong:
-            told = f"{thing['artifact']!r} is no name for it. {stop.sentence} register --name gives another."
-            raise Stop(stop.status, told, stop.problem) from stop
+            sentence = (
+                f"{thing['artifact']!r} is no name for it. {stop.sentence} "
+                "register --name gives another."
+            )
+            raise Stop(stop.status, sentence, stop.problem) from stop
         if "source.build_url" not in wrong:
             raise
         portal.voice.warn(f"The build's address is left out: {stop.sentence}")
@@ -1326,7 +1329,7 @@ def given(value: str) -> str:
     return value
 
 
-def held(job: str) -> str:
+def approval_job(job: str) -> str:
     """Refuse to leave a job on hold where there is none."""
     if not os.environ.get("CIRCLE_WORKFLOW_ID"):
         raise argparse.ArgumentTypeError("only CircleCI has approval jobs. Use --wait.")
@@ -1335,10 +1338,10 @@ def held(job: str) -> str:
 
 def texts(parser: argparse.ArgumentParser, **flags: str) -> None:
     """Add flags that take a text; each may be a variable too: --since is GATEHOUSE_SINCE."""
-    for name, told in flags.items():
+    for name, help_text in flags.items():
         default = os.environ.get(f"GATEHOUSE_{name.upper()}") or None
         flag = f"--{name.replace('_', '-')}"
-        parser.add_argument(flag, type=given, default=default, help=told, metavar="…")
+        parser.add_argument(flag, type=given, default=default, help=help_text, metavar="…")
 
 
 def for_every_command() -> argparse.ArgumentParser:
@@ -1390,8 +1393,8 @@ def about_requests(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--change-kind", choices=kinds, default="promotion")
     either = parser.add_mutually_exclusive_group()
     either.add_argument("--wait", action="store_true", help="wait for the verdict")
-    told = "the approval job of CircleCI behind this one; Gatehouse approves it"
-    either.add_argument("--hold", type=held, help=told, metavar="JOB")
+    help_text = "the approval job of CircleCI behind this one; Gatehouse approves it"
+    either.add_argument("--hold", type=approval_job, help=help_text, metavar="JOB")
 
 
 def about_waiting(parser: argparse.ArgumentParser) -> None:
@@ -1421,8 +1424,8 @@ def of_report(parser: argparse.ArgumentParser) -> None:
 
 def of_release(parser: argparse.ArgumentParser) -> None:
     """Add the words of release."""
-    told = "one that is in it; all that are registered as this version, when left out"
-    parser.add_argument("--artifact", type=given, action="append", metavar="NAME", help=told)
+    help_text = "one that is in it; all that are registered as this version, when left out"
+    parser.add_argument("--artifact", type=given, action="append", metavar="NAME", help=help_text)
     texts(parser, notes_file="what is new in it")
 
 
@@ -1475,8 +1478,8 @@ def parsed(words: Sequence[str] | None) -> argparse.Namespace:
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
     every = for_every_command()
     for name, (action, add_words) in COMMANDS.items():
-        told = action.__doc__
-        one = commands.add_parser(name, parents=[every], help=told, description=told)
+        description = action.__doc__
+        one = commands.add_parser(name, parents=[every], help=description, description=description)
         if add_words:
             add_words(one)
     settings = parser.parse_args(words)

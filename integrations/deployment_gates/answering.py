@@ -11,7 +11,7 @@ from django.utils import timezone
 from integrations.calling import Away, Gone, NotDone
 from integrations.deployment_gates.actions.take_question import take_question
 from integrations.deployment_gates.keeping import keep, settled, text_of
-from integrations.deployment_gates.matching import Standing, standing_of
+from integrations.deployment_gates.matching import Match, standing_of
 from integrations.deployment_gates.models import GateConnection, GateRequest, GateState
 from integrations.deployment_gates.registry import known_systems
 from integrations.deployment_gates.system import System
@@ -89,7 +89,7 @@ def _look_at(system: System, connection: GateConnection, request: GateRequest) -
             request.end(GateState.EXPIRED, gone.sentence)
 
 
-def _last_word(system: System, request: GateRequest, standing: Standing) -> Standing:
+def _last_word(system: System, request: GateRequest, standing: Match) -> Match:
     """Turn "not yet" into a no shortly before the system gives up without a word."""
     ends = request.expires_at - system.last_word
     if not system.last_word or standing.yes is not None or timezone.now() < ends:
@@ -99,7 +99,7 @@ def _last_word(system: System, request: GateRequest, standing: Standing) -> Stan
 
 
 def _answer(
-    system: System, connection: GateConnection, request: GateRequest, standing: Standing
+    system: System, connection: GateConnection, request: GateRequest, standing: Match
 ) -> None:
     text = text_of(standing)
     try:

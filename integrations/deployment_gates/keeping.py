@@ -5,7 +5,7 @@ from typing import Any
 from audit.record import record
 from catalog.models import the_portal
 from integrations.deployment_gates.audit_events import GateEvent
-from integrations.deployment_gates.matching import Standing, standing_of
+from integrations.deployment_gates.matching import Match, standing_of
 from integrations.deployment_gates.models import GateConnection, GateRequest, GateState
 from integrations.deployment_gates.registry import known_systems
 from integrations.notifications.message import page
@@ -13,7 +13,7 @@ from releases.models import ChangeRequest
 from releases.rows import address_of
 
 
-def settled(question: GateRequest) -> Standing:
+def settled(question: GateRequest) -> Match:
     """Return how it stands; before a yes the change request is this run's, and no other run gets it."""
     standing = standing_of(question)
     if standing.yes and standing.request:
@@ -26,7 +26,7 @@ def settled(question: GateRequest) -> Standing:
     return standing
 
 
-def keep(request: GateRequest, standing: Standing, text: str) -> None:
+def keep(request: GateRequest, standing: Match, text: str) -> None:
     """Write down what the system was told, and on whose strength."""
     request.change_request = standing.request
     request.end(GateState.APPROVED if standing.yes else GateState.REJECTED, text)
@@ -45,7 +45,7 @@ def keep(request: GateRequest, standing: Standing, text: str) -> None:
     record(GateEvent.REFUSED, subject=subject, by=the_portal(), outcome="denied", why=why, **facts)
 
 
-def text_of(standing: Standing) -> str:
+def text_of(standing: Match) -> str:
     """Return the sentence with the page that it leads to."""
     if standing.request is None:
         return standing.text

@@ -17,7 +17,7 @@ MAY_RUN: Final = frozenset(
 
 
 @dataclass(frozen=True)
-class Standing:
+class Match:
     """How a question stands.
 
     Attributes:
@@ -31,22 +31,22 @@ class Standing:
     yes: bool | None = None
 
 
-def standing_of(question: GateRequest) -> Standing:
+def standing_of(question: GateRequest) -> Match:
     """Return the answer, or what it waits for."""
     if question.needless:
-        return Standing(question.needless, yes=True)
+        return Match(question.needless, yes=True)
     if question.environment is None:
-        return Standing(
+        return Match(
             f"Gatehouse knows no environment {question.named} in this project. Name yours alike.",
         )
     fitting = list(_fitting(question)[:5])
     if len(fitting) > 1:
         names = in_words([each.label for each in fitting])
-        return Standing(f"{names} fit, and Gatehouse does not guess. Let the pipeline name one.")
+        return Match(f"{names} fit, and Gatehouse does not guess. Let the pipeline name one.")
     if not fitting and question.change_request:
         return _of(question, question.change_request)  # it has ended since
     if not fitting:
-        return Standing(_nothing_fits(question))
+        return Match(_nothing_fits(question))
     return _of(question, fitting[0])
 
 
@@ -79,20 +79,20 @@ def _nothing_fits(question: GateRequest) -> str:
     )
 
 
-def _of(question: GateRequest, request: ChangeRequest) -> Standing:
+def _of(question: GateRequest, request: ChangeRequest) -> Match:
     state = ChangeRequestState(request.state)
     other = _other_run(question, request)
     if other:
         text = f"{request.label} has let another run through. Ask for a new one."
-        return Standing(text, request, yes=False)
+        return Match(text, request, yes=False)
     if state in MAY_RUN:
-        return Standing(f"{request.label} is approved and may begin.", request, yes=True)
+        return Match(f"{request.label} is approved and may begin.", request, yes=True)
     if state in FINAL:
         text = f"{request.label} is {state.label.lower()}. Ask for a new change request."
-        return Standing(text, request, yes=False)
-    held = " ".join(str(reason) for reason in request.held_by)
-    waits = held_up_by(request) or held or f"It is {state.label.lower()}."
-    return Standing(f"{request.label}: {waits}", request)
+        return Match(text, request, yes=False)
+    reasons = " ".join(str(reason) for reason in request.held_by)
+    waits = held_up_by(request) or reasons or f"It is {state.label.lower()}."
+    return Match(f"{request.label}: {waits}", request)
 
 
 def _other_run(question: GateRequest, request: ChangeRequest) -> bool:

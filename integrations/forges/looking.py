@@ -9,8 +9,8 @@ from catalog.models import ArtifactVersion
 from deployments.running import what_runs
 from integrations.calling import Away, secret_named
 from integrations.forges.calls import Calls, Missing
+from integrations.forges.comparing import read
 from integrations.forges.models import Comparison, Repository
-from integrations.forges.reading import read
 from integrations.forges.registry import known_forges
 from integrations.forges.steps import steps_of
 from releases.brought import TRAINED
@@ -54,13 +54,12 @@ def _look(repository: Repository) -> None:
         if repository.looked_at is None:
             calls.get()  # so that whoever named it learns at once whether it can be read
         for base, head in _wanted(repository):
-            told = read(forge, calls, base=base, head=head, tickets=repository.tickets)
+            answer = read(forge, calls, base=base, head=head, tickets=repository.tickets)
             if calls.has_moved:
-                told.missing = (
-                    f"{repository} has another address at {forge.title} now. {told.missing}".strip()
-                )
+                moved = f"{repository} has another address at {forge.title} now."
+                answer.missing = f"{moved} {answer.missing}".strip()
             Comparison.objects.update_or_create(
-                repository=repository, base=base, head=head, defaults=vars(told)
+                repository=repository, base=base, head=head, defaults=vars(answer)
             )
     except Missing as missing:
         hint = (

@@ -61,18 +61,18 @@ def _after_a_restore(cursor: LogCursor) -> int:
 
 def tell(occasions: Collection[Occasion]) -> None:
     """Write down every message that follows from these entries."""
-    told = [
+    receivers = [
         (occasion, kind, set(kind.concerns(occasion)))
         for occasion in occasions
         for kind in kinds_of_events()[occasion.event.type]
         if kind.tells_of(occasion)
     ]
-    if not told:
+    if not receivers:
         return
-    personal = _personal({person for *_, people in told for person in people})
-    others = _others({occasion.event.project for occasion, *_ in told})
+    personal = _personal({person for *_, people in receivers for person in people})
+    others = _others({occasion.event.project for occasion, *_ in receivers})
     deliveries: list[Delivery] = []
-    for occasion, kind, people in told:
+    for occasion, kind, people in receivers:
         mine = [
             personal[person]
             for person in sorted(people & personal.keys())

@@ -70,10 +70,10 @@ def serve(subscription_id: int, *, worker: str) -> bool:
         MailServerAway: no mail leaves now; whoever goes round leaves all of it for a while.
         DatabaseError: the database does not answer; the lease runs out by itself.
     """
-    held = claim(subscription_id, worker=worker)
-    if held is None:
+    claimed = claim(subscription_id, worker=worker)
+    if claimed is None:
         return False
-    turn, tried = Turn(held), False
+    turn, tried = Turn(claimed), False
     try:
         for _ in range(ROUNDS):
             if not turn.step():
@@ -92,13 +92,13 @@ def serve(subscription_id: int, *, worker: str) -> bool:
 def claim(subscription_id: int, *, worker: str) -> Subscription | None:
     """Take the lease; None when another holds it or nothing is due."""
     due = Subscription.objects.due(timezone.now()).select_for_update(skip_locked=True, of=("self",))
-    held = due.filter(pk=subscription_id).select_related("owner").first()
-    if held is None:
+    claimed = due.filter(pk=subscription_id).select_related("owner").first()
+    if claimed is None:
         return None
-    held.lease_holder = f"{worker[:100]}#{secrets.token_hex(6)}"
-    held.lease_until = timezone.now() + LEASE
-    held.save(update_fields=["lease_holder", "lease_until"])
-    return held
+    claimed.lease_holder = f"{worker[:100]}#{secrets.token_hex(6)}"
+    claimed.lease_until = timezone.now() + LEASE
+    claimed.save(update_fields=["lease_holder", "lease_until"])
+    return claimed
 
 
 class Turn:

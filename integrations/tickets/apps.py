@@ -10,7 +10,7 @@ class TicketsConfig(AppConfig):
 
     def ready(self) -> None:
         """Let what they say hold a start."""
-        from integrations.tickets.holding import UNDECIDED_TICKET  # noqa: PLC0415 -- needs the models
+        from integrations.tickets.start_hold import UNDECIDED_TICKET  # noqa: PLC0415 -- needs the models
         from releases.start_holds import ask_also  # noqa: PLC0415 -- needs the models
 
         ask_also(UNDECIDED_TICKET)

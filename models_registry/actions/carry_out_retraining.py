@@ -17,7 +17,7 @@ from catalog.models import the_portal
 from models_registry.audit_events import RetrainingEvent
 from models_registry.clients.triggers.port import Begun, Phase, Seen
 from models_registry.models import RetrainingRequest
-from models_registry.retraining_rules import held_request, locked_requests, move
+from models_registry.retraining_rules import leased_request, locked_requests, move
 from models_registry.states import RetrainingState, RetrainingVerb
 
 LONGEST_PAUSE = 600
@@ -54,7 +54,7 @@ def note_call(request: RetrainingRequest, *, holder: str) -> None:
     Raises:
         LeaseLost: another worker sees to it, or it has ended.
     """
-    row = held_request(request.pk, holder)
+    row = leased_request(request.pk, holder)
     row.called_at = timezone.now()
     row.try_at = _in(settings.RETRAINING_LEASE_SECONDS)
     row.save(update_fields=["called_at", "try_at"])
@@ -68,7 +68,7 @@ def note_begun(request: RetrainingRequest, begun: Begun, *, looks: bool, holder:
     Raises:
         LeaseLost: another worker sees to it, or it has ended.
     """
-    row = held_request(request.pk, holder)
+    row = leased_request(request.pk, holder)
     move(row, RetrainingVerb.TRIGGER)
     row.triggered_at, row.sentence, row.tries = timezone.now(), "", 0
     _name(row, begun)
@@ -92,7 +92,7 @@ def note_seen(request: RetrainingRequest, seen: Seen, *, looks: bool, holder: st
     Raises:
         LeaseLost: another worker sees to it, or it has ended.
     """
-    row = held_request(request.pk, holder)
+    row = leased_request(request.pk, holder)
     was = row.state
     if seen.phase == Phase.FAILED:
         _fail(row, seen.sentence)
@@ -129,7 +129,7 @@ def note_no_answer(
     Raises:
         LeaseLost: another worker sees to it, or it has ended.
     """
-    row = held_request(request.pk, holder)
+    row = leased_request(request.pk, holder)
     row.tries += 1
     row.sentence = sentence[:LONGEST_SENTENCE]
     if is_unsent and row.triggered_at is None:
@@ -155,7 +155,7 @@ def leave_alone(request: RetrainingRequest, sentence: str, *, until: datetime, h
     Raises:
         LeaseLost: another worker sees to it, or it has ended.
     """
-    row = held_request(request.pk, holder)
+    row = leased_request(request.pk, holder)
     row.sentence, row.lease_holder = sentence[:LONGEST_SENTENCE], ""
     row.try_at = min(until, row.expires_at)
     row.save(update_fields=["sentence", "lease_holder", "try_at"])
@@ -168,7 +168,7 @@ def doubt(request: RetrainingRequest, sentence: str, *, holder: str) -> None:
     Raises:
         LeaseLost: another worker sees to it, or it has ended.
     """
-    row = held_request(request.pk, holder)
+    row = leased_request(request.pk, holder)
     move(row, RetrainingVerb.DOUBT)
     row.sentence = sentence[:LONGEST_SENTENCE]
     row.save()
@@ -187,7 +187,7 @@ def fail_retraining(
     Raises:
         LeaseLost: another worker sees to it, or it has ended.
     """
-    row = held_request(request.pk, holder)
+    row = leased_request(request.pk, holder)
     if is_unsent:
         row.called_at = None
     _fail(row, sentence)

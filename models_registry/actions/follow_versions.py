@@ -9,7 +9,7 @@ from catalog.models import User
 from models_registry.audit_events import ModelEvent
 from models_registry.clients.port import VersionSeen
 from models_registry.findings import find
-from models_registry.leases import held
+from models_registry.leases import leased_sync
 from models_registry.models import FindingKind, ModelVersion, Registry
 from models_registry.returning import claim_of, link
 from models_registry.snapshot import follow
@@ -24,7 +24,7 @@ def follow_versions(
     Raises:
         LeaseLost: another worker reads the registry now.
     """
-    held(registry, holder)
+    leased_sync(registry, holder)
     rows = ModelVersion.objects.filter(
         model__registry=registry,
         model__gone_at=None,

@@ -10,7 +10,7 @@ from audit.record import record
 from catalog.models import User
 from catalog.nudges import REEVALUATE_PROJECT, nudge
 from models_registry.audit_events import ModelEvent
-from models_registry.leases import held, is_free
+from models_registry.leases import is_free, leased_sync
 from models_registry.models import Registry, Sync, SyncPhase, SyncResult
 
 LONGEST_PAUSE = 900
@@ -43,7 +43,7 @@ def say(
     Raises:
         LeaseLost: another worker took over.
     """
-    sync = held(registry, holder)
+    sync = leased_sync(registry, holder)
     if sync.phase == SyncPhase.IDLE:
         sync.began_at = timezone.now()
     sync.phase, sync.done, sync.total, sync.lease_until = phase, done, total, _until()
@@ -53,7 +53,7 @@ def say(
 @transaction.atomic(durable=True)
 def release(registry: Registry, *, holder: str) -> None:
     """Let the lease go after a look at single models: the next full comparison parses every answer."""
-    sync = held(registry, holder)
+    sync = leased_sync(registry, holder)
     sync.lease_holder, sync.lease_until, sync.phase = "", None, SyncPhase.IDLE
     sync.save(update_fields=["lease_holder", "lease_until", "phase"])
 
@@ -74,7 +74,7 @@ def succeed(
         counts: how many models and versions there are.
         pages: digests of the answers, for the next time.
     """
-    sync = held(registry, holder)
+    sync = leased_sync(registry, holder)
     was = sync.result
     _end(sync, SyncResult.SUCCEEDED, sentence)
     sync.succeeded_at, sync.failures = sync.ended_at, 0
@@ -90,7 +90,7 @@ def succeed(
 @transaction.atomic(durable=True)
 def fail(registry: Registry, sentence: str, *, result: SyncResult, holder: str, by: User) -> None:
     """It came to nothing; tried again after pauses that double. What was taken in until then stays."""
-    sync = held(registry, holder)
+    sync = leased_sync(registry, holder)
     was = sync.result
     _end(sync, result, sentence)
     sync.failures += 1

@@ -8,7 +8,7 @@ from django.utils import timezone
 from catalog.models import User
 from catalog.nudges import REEVALUATE_PROJECT, nudge
 from models_registry.findings import find
-from models_registry.leases import held
+from models_registry.leases import leased_sync
 from models_registry.models import FindingKind, ModelVersion, RegisteredModel
 
 
@@ -19,7 +19,7 @@ def note_model_gone(model: RegisteredModel, *, holder: str, by: User) -> None:
     Raises:
         LeaseLost: another worker reads the registry now.
     """
-    held(model.registry, holder)
+    leased_sync(model.registry, holder)
     now = timezone.now()
     if RegisteredModel.objects.filter(pk=model.pk, gone_at=None).update(gone_at=now) == 0:
         return
@@ -44,7 +44,7 @@ def note_versions_gone(
     Raises:
         LeaseLost: another worker reads the registry now.
     """
-    held(model.registry, holder)
+    leased_sync(model.registry, holder)
     nudge(REEVALUATE_PROJECT, model.registry.project_id)  # what would deploy them stops
     rows = ModelVersion.objects.filter(model=model, number__in=numbers, gone_at=None)
     for row in rows.order_by("number"):

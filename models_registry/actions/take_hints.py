@@ -2,7 +2,7 @@
 
 from django.db import transaction
 
-from models_registry.leases import held
+from models_registry.leases import leased_sync
 from models_registry.models import Hint, Registry
 
 
@@ -16,7 +16,7 @@ def take_hints(registry: Registry, *, holder: str) -> list[str]:
     waiting = Hint.objects.filter(registry=registry)
     if not waiting.exists():
         return []
-    held(registry, holder)
+    leased_sync(registry, holder)
     hints = list(waiting)
     Hint.objects.filter(pk__in=[hint.pk for hint in hints]).delete()
     return [hint.model_name for hint in hints]

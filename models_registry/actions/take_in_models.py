@@ -12,7 +12,7 @@ from models_registry.aliases import environment_of, ordered_last
 from models_registry.audit_events import ModelEvent
 from models_registry.clients.port import ModelSeen
 from models_registry.findings import find
-from models_registry.leases import held
+from models_registry.leases import leased_sync
 from models_registry.models import FindingKind, ModelVersion, RegisteredModel, Registry
 from models_registry.naming import artifact_name
 
@@ -24,7 +24,7 @@ def take_in_models(registry: Registry, seen: Sequence[ModelSeen], *, holder: str
     Raises:
         LeaseLost: another worker reads the registry now.
     """
-    held(registry, holder)
+    leased_sync(registry, holder)
     rows = RegisteredModel.objects.filter(
         registry=registry, gone_at=None, name__in=[each.name for each in seen]
     )
@@ -45,14 +45,14 @@ def take_in_models(registry: Registry, seen: Sequence[ModelSeen], *, holder: str
 @transaction.atomic(durable=True)
 def rename_model(model: RegisteredModel, seen: ModelSeen, *, holder: str, by: User) -> None:
     """MLflow calls the model otherwise now. Here it stays the same thing, and keeps its artifact."""
-    held(model.registry, holder)
+    leased_sync(model.registry, holder)
     _rename(model, model.name, seen.name, by=by)
 
 
 @transaction.atomic(durable=True)
 def swap_names(one: RegisteredModel, other: RegisteredModel, *, holder: str, by: User) -> None:
     """In MLflow each of two models has the other's name now. Here both stay the same things."""
-    held(one.registry, holder)
+    leased_sync(one.registry, holder)
     first, second = one.name, other.name
     # No two models of a registry have one name at a time; no name in MLflow has a colon.
     one.name = f":{one.pk}"

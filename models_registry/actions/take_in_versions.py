@@ -8,7 +8,7 @@ from audit.record import record
 from catalog.models import User
 from models_registry.audit_events import ModelEvent
 from models_registry.clients.port import RunSeen, VersionSeen
-from models_registry.leases import held
+from models_registry.leases import leased_sync
 from models_registry.models import ModelVersion, RegisteredModel, Registry
 from models_registry.queue import nudge_files
 from models_registry.returning import link
@@ -31,7 +31,7 @@ def take_in_versions(
     Raises:
         LeaseLost: another worker reads the registry now.
     """
-    held(registry, holder)
+    leased_sync(registry, holder)
     models = _models(registry, seen)
     known = set(
         ModelVersion.objects.filter(model__in=models.values()).values_list("model_id", "number")

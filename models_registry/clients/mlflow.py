@@ -97,7 +97,7 @@ class MlflowRegistry:
     def model(self, name: str) -> ModelSeen | None:
         """Return one registered model; None when there is none."""
         document = self._one("registered-models/get", {"name": name})
-        return model_of(_held(document, "registered_model")) if document is not None else None
+        return model_of(_member(document, "registered_model")) if document is not None else None
 
     def version_pages(self, about: int = 0) -> Iterator[MlflowVersionPage]:
         """Yield all versions in the order of names and numbers.
@@ -134,7 +134,7 @@ class MlflowRegistry:
     def version(self, name: str, number: int) -> VersionSeen | None:
         """Return one version; None when there is none."""
         document = self._one("model-versions/get", {"name": name, "version": str(number)})
-        return version_of(_held(document, "model_version")) if document is not None else None
+        return version_of(_member(document, "model_version")) if document is not None else None
 
     def runs(self, ids: Sequence[str]) -> dict[str, RunSeen]:
         """Return the runs that MLflow shows, by id: those of experiments that the account may read."""
@@ -150,7 +150,7 @@ class MlflowRegistry:
     def logged_metrics(self, model_id: str) -> list[dict[str, Any]]:
         """Return what runs measured of a logged model of MLflow 3; nothing when there is none."""
         document = self._one(f"logged-models/{model_id}", {}) if is_plain(model_id) else None
-        return logged_metrics_of(_held(document, "model")) if document is not None else []
+        return logged_metrics_of(_member(document, "model")) if document is not None else []
 
     def download_uri(self, name: str, number: int) -> str:
         """Return where the files of a version lie; empty when MLflow does not say."""
@@ -203,7 +203,7 @@ class MlflowRegistry:
             document = self._one("runs/get", {"run_id": run_id})
         except NotShown:
             return None
-        return run_of(_held(document, "run")) if document is not None else None
+        return run_of(_member(document, "run")) if document is not None else None
 
     def _searched(self, ids: Sequence[str], experiments: list[str]) -> dict[str, RunSeen]:
         quoted = ",".join(f"'{each}'" for each in ids)
@@ -229,7 +229,7 @@ class MlflowRegistry:
         ]
 
 
-def _held(document: dict[str, Any] | None, key: str) -> dict[str, Any]:
+def _member(document: dict[str, Any] | None, key: str) -> dict[str, Any]:
     inner = (document or {}).get(key)
     if not isinstance(inner, dict):
         raise RegistryUnavailable(f"MLflow's answer does not hold a {key.replace('_', ' ')}.")

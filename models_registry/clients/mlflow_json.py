@@ -120,8 +120,8 @@ def version_of(row: Mapping[str, Any]) -> VersionSeen:
 
 def run_of(row: Mapping[str, Any]) -> RunSeen:
     """Return a run."""
-    info, held = _inner(row, "info"), _inner(row, "data")
-    tags = pairs(held, "tags")
+    info, logged = _inner(row, "info"), _inner(row, "data")
+    tags = pairs(logged, "tags")
     return RunSeen(
         run_id=text(info.get("run_id")) or text(info.get("run_uuid")),
         name=text(info.get("run_name")) or tags.get("mlflow.runName", ""),
@@ -131,8 +131,8 @@ def run_of(row: Mapping[str, Any]) -> RunSeen:
         ended_at=moment(info.get("end_time")),
         user=tags.get("mlflow.user") or text(info.get("user_id")),
         tags=tags,
-        parameters=pairs(held, "params"),
-        metrics=[metric_of(each) for each in listed(held, "metrics")],
+        parameters=pairs(logged, "params"),
+        metrics=[metric_of(each) for each in listed(logged, "metrics")],
         datasets=[dataset_of(each) for each in listed(_inner(row, "inputs"), "dataset_inputs")],
     )
 

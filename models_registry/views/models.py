@@ -8,8 +8,8 @@ from django.shortcuts import get_object_or_404
 from django.urls import reverse
 from django.utils.functional import cached_property
 
-from catalog.held import held_in
 from catalog.permissions import Permission
+from catalog.project_permissions import permissions_in
 from catalog.views.page import Page, PageAction
 from catalog.views.paging import slice_of
 from catalog.views.projects import ProjectPage
@@ -49,7 +49,7 @@ class ModelsPage(ProjectPage):
             "shown": slice_of(listed, self.request, size=PAGE_SIZE),
             "filter": asked,
             "registries": list(registries),
-            "may_manage": self.held.may(Permission.MANAGE_PROJECT),
+            "may_manage": self.permissions.may(Permission.MANAGE_PROJECT),
         }
 
 
@@ -68,8 +68,8 @@ class ModelPage(Page):
     def context(self) -> dict[str, Any]:
         """Show its aliases, its versions, and what changed without the portal."""
         model, project = self.model, self.model.registry.project
-        held = held_in(project, self.caller)
-        retraining = retraining_of(model, held)
+        permissions = permissions_in(project, self.caller)
+        retraining = retraining_of(model, permissions)
         versions = model.versions.select_related("artifact_version").defer(
             "run_tags", "parameters", "metrics", "datasets", "files", "flavours", "signature"
         )
@@ -88,7 +88,7 @@ class ModelPage(Page):
             ],
             "retraining": retraining,
             "ask_form": AskForm(is_hot=retraining.cools_until is not None),
-            "may_settle": held.may(Permission.MANAGE_PROJECT),
+            "may_settle": permissions.may(Permission.MANAGE_PROJECT),
             "crumbs": crumbs_of(model)[:-1],
         }
 

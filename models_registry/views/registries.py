@@ -88,8 +88,8 @@ class RegistryPage(ProjectPage):
                 (finding, SettleForm(finding))
                 for finding in findings_of(Finding.objects.filter(model__registry=registry))
             ],
-            "may_manage": self.held.may(Permission.MANAGE_PROJECT),
-            "may_settle": self.held.may(Permission.MANAGE_PROJECT),
+            "may_manage": self.permissions.may(Permission.MANAGE_PROJECT),
+            "may_settle": self.permissions.may(Permission.MANAGE_PROJECT),
         }
 
 

@@ -8,8 +8,8 @@ from django.shortcuts import get_object_or_404, render
 from django.urls import reverse
 from django.utils.functional import cached_property
 
-from catalog.held import Held, held_in
 from catalog.permissions import Permission, require
+from catalog.project_permissions import ProjectPermissions, permissions_in
 from catalog.timeline import timeline_of
 from catalog.views.page import FormPage, Page, PageAction
 from catalog.views.projects import Crumbs, ProjectPage
@@ -66,17 +66,17 @@ class RetrainingPage(Page):
         return get_object_or_404(related, pk=self.kwargs["pk"])
 
     @cached_property
-    def held(self) -> Held:
+    def permissions(self) -> ProjectPermissions:
         """What whoever looks may do here."""
-        return held_in(self.request_row.model.registry.project, self.caller)
+        return permissions_in(self.request_row.model.registry.project, self.caller)
 
     def context(self) -> dict[str, Any]:
         """Show how it stands, what happened, and what can be done about it."""
-        row, held = self.request_row, self.held
+        row, permissions = self.request_row, self.permissions
         row.trigger.model = row.model if row.trigger.model_id else None
-        may_manage = held.may(Permission.MANAGE_PROJECT)
+        may_manage = permissions.may(Permission.MANAGE_PROJECT)
         is_own = row.requested_by_id == self.caller.pk
-        may_ask = may_manage or held.may(Permission.REGISTER_ARTIFACT)
+        may_ask = may_manage or permissions.may(Permission.REGISTER_ARTIFACT)
         return {
             **self.standing(),
             "model": row.model,
@@ -96,7 +96,7 @@ class RetrainingPage(Page):
             "badge": badge_of(row),
             "phases": phases_of(row),
             "entries": timeline_of(
-                row.audit_stream, may_read_log=self.held.may(Permission.VIEW_AUDIT)
+                row.audit_stream, may_read_log=self.permissions.may(Permission.VIEW_AUDIT)
             ),
             "is_waiting": row.is_open and row.state != RetrainingState.UNCLEAR,
         }
@@ -171,7 +171,7 @@ class TriggerPage(FormPage, ProjectPage):
 
     def context(self) -> dict[str, Any]:
         """Show the form."""
-        if not self.held.may(Permission.MANAGE_PROJECT):
+        if not self.permissions.may(Permission.MANAGE_PROJECT):
             require(Permission.MANAGE_PROJECT, self.caller, self.project)
         whose = self.model.name if self.model else "every model without a trigger of its own"
         return {

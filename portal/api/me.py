@@ -37,13 +37,13 @@ class MeView(Endpoint):
     @call("me", "Who calls, and what the token opens", name="me", answer=Me)
     def get(self, request: Request) -> Response:
         """Answer for the account behind the token or the session."""
-        held = [str(name) for name in PortalPermission if self.caller.has_perm(name.value)]
+        granted = [str(name) for name in PortalPermission if self.caller.has_perm(name.value)]
         return Response(
             {
                 "username": self.caller.username,
                 "name": self.caller.display_name,
                 "kind": self.caller.kind,
-                "portal_permissions": [name.partition(".")[2] for name in held],
+                "portal_permissions": [name.partition(".")[2] for name in granted],
                 "token": _token(request.auth),
             }
         )

@@ -110,7 +110,7 @@ def may_attest(story: Story) -> bool:
     return (
         (by_hand or story.asked_check is not None)
         and story.reader.is_person
-        and story.held.may(Permission.DEPLOY, request.environment_id)
+        and story.permissions.may(Permission.DEPLOY, request.environment_id)
     )
 
 
@@ -139,7 +139,7 @@ def _may_reject(story: Story) -> bool:
 
 
 def _holds(story: Story) -> bool:
-    return story.held.may(Permission.APPROVE_CHANGE, story.change_request.environment_id)
+    return story.permissions.may(Permission.APPROVE_CHANGE, story.change_request.environment_id)
 
 
 def _named(story: Story) -> bool:

@@ -130,8 +130,8 @@ def _excuses(story: Story, item: ReleaseItem, kind: Kind, report: Parsed) -> Map
     said = [
         as_mapping(each)
         for excusing in taken
-        if (told := story.reports.get((item.artifact_version_id, excusing)))
-        for each in as_list(told.facts["excuses"])
+        if (excuses_sent := story.reports.get((item.artifact_version_id, excusing)))
+        for each in as_list(excuses_sent.facts["excuses"])
     ]
     if not said:
         return {}

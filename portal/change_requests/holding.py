@@ -43,7 +43,7 @@ def _of_gate(gate: GateResult, story: Story) -> tuple[str, str]:
     page = reverse("releases:artifact-version", args=[gate.item.artifact_version_id])
     if gate.evidence_id:
         return f"{page}#evidence-{gate.evidence_id}", "See the report"
-    if gate.outcome == GateVerdict.INCONCLUSIVE and story.held.may(Permission.ADD_EVIDENCE):
+    if gate.outcome == GateVerdict.INCONCLUSIVE and story.permissions.may(Permission.ADD_EVIDENCE):
         return f"{page}#add-evidence-title", "Add it"
     return page, f"Open {gate.item}"
 

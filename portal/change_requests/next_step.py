@@ -195,7 +195,7 @@ def _promote(story: Story, title: str) -> NextStep | None:
     if not leads_on(request.release_id, story.parts.runs_onward):
         return None
     text = f"The next place on its way is {onward.name}."
-    if not story.held.may(Permission.SUBMIT_CHANGE, onward.pk):
+    if not story.permissions.may(Permission.SUBMIT_CHANGE, onward.pk):
         return NextStep(tone="good", title=title, text=text)
     return NextStep(
         tone="good", title=title, text=text, action_label=f"Promote to {onward.name}",
@@ -223,7 +223,9 @@ def _ended(story: Story) -> NextStep:
     request = story.change_request
     state = ChangeRequestState(request.state)
     tone, title, text = _ENDINGS[state](story)
-    may = state in _AGAIN and story.held.may(Permission.SUBMIT_CHANGE, request.environment_id)
+    may = state in _AGAIN and story.permissions.may(
+        Permission.SUBMIT_CHANGE, request.environment_id
+    )
     return NextStep(
         tone=tone,
         title=title,

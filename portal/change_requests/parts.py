@@ -7,8 +7,8 @@ from typing import Any, Final
 import orjson
 
 from catalog.from_json import made
-from catalog.held import HELD_IN_PROJECT, Held, held_of
 from catalog.models import Artifact, ArtifactVersion, Environment, Project, Role, User
+from catalog.project_permissions import PERMISSIONS_IN_PROJECT, ProjectPermissions, permissions_of
 from catalog.statement import rows_of
 from deployments.models import Deployment, DeploymentStep
 from integrations.forges.models import Repository
@@ -37,7 +37,7 @@ _ACCOUNT: Final = """json_build_object(
 _STORY: Final = (
     (Path(__file__).parent / "story.sql")
     .read_text(encoding="utf-8")
-    .format(account=_ACCOUNT, held=HELD_IN_PROJECT, visible=IN_VISIBLE_PROJECT)
+    .format(account=_ACCOUNT, permissions=PERMISSIONS_IN_PROJECT, visible=IN_VISIBLE_PROJECT)
 )
 _UNDER_WAY: Final = [str(state) for state in UNDER_WAY]
 
@@ -62,7 +62,7 @@ class Parts:
         barred: what of it was found to be bad since it began, each with the reason.
         repositories: of the project, whose forges are asked what a change brings.
         overrides: who let it through what the calendar held against it.
-        held: what the reader may do in the project.
+        permissions: what the reader may do in the project.
         last_event: the newest event's id; 0 when nothing was recorded.
     """
 
@@ -84,7 +84,7 @@ class Parts:
     review: Review | None
     repositories: list[Repository]
     overrides: list[Override]
-    held: Held
+    permissions: ProjectPermissions
     last_event: int
 
 
@@ -95,88 +95,88 @@ def read(number: int, reader: User) -> Parts | None:
     return _parts(orjson.loads(rows[0][0]), reader) if rows else None
 
 
-def _parts(told: dict[str, Any], reader: User) -> Parts:
-    project = made(Project, told["project"])
-    path = [made(Environment, each, project=project) for each in told["path"] or ()]
-    request = _request(told, project, path)
-    items = [_item(each, request.release) for each in told["items"] or ()]
-    attempt, onward = told["attempt"] or {}, told["onward"] or {}
+def _parts(stored: dict[str, Any], reader: User) -> Parts:
+    project = made(Project, stored["project"])
+    path = [made(Environment, each, project=project) for each in stored["path"] or ()]
+    request = _request(stored, project, path)
+    items = [_item(each, request.release) for each in stored["items"] or ()]
+    attempt, onward = stored["attempt"] or {}, stored["onward"] or {}
     deployment = made(Deployment, attempt["deployment"]) if attempt else None
     return Parts(
         change_request=request,
         items=items,
-        gates=[_gate(each, items) for each in told["gates"] or ()],
+        gates=[_gate(each, items) for each in stored["gates"] or ()],
         approvals=[
             made(Approval, each["approval"], person=made(User, each["person"]))
-            for each in told["approvals"] or ()
+            for each in stored["approvals"] or ()
         ],
         deployment=deployment,
         steps=[made(DeploymentStep, each) for each in attempt.get("steps") or ()],
         replaced_by=attempt.get("replaced_by"),
-        taken_back_by=told["taken_back_by"],
-        takes_back=told["takes_back"],
+        taken_back_by=stored["taken_back_by"],
+        takes_back=stored["takes_back"],
         path=path,
         runs_onward=onward.get("runs"),
         asked_onward=onward.get("asked"),
-        barred=told["barred"] or [],
-        astray=told["astray"] or {},
-        comments=[_comment(each, request) for each in told["comments"] or ()],
-        review=_review(told["review"]) if told["review"] else None,
-        repositories=[made(Repository, each) for each in told["repositories"] or ()],
+        barred=stored["barred"] or [],
+        astray=stored["astray"] or {},
+        comments=[_comment(each, request) for each in stored["comments"] or ()],
+        review=_review(stored["review"]) if stored["review"] else None,
+        repositories=[made(Repository, each) for each in stored["repositories"] or ()],
         overrides=[
             made(Override, each["override"], given_by=made(User, each["person"]))
-            for each in told["overrides"] or ()
+            for each in stored["overrides"] or ()
         ],
-        held=held_of(told["held"], reader),
-        last_event=told["last_event"] or 0,
+        permissions=permissions_of(stored["permissions"], reader),
+        last_event=stored["last_event"] or 0,
     )
 
 
-def _request(told: dict[str, Any], project: Project, path: list[Environment]) -> ChangeRequest:
-    row = told["change_request"]
-    sealed_by = made(User, told["sealed_by"])
-    version = told["policy_version"]
+def _request(stored: dict[str, Any], project: Project, path: list[Environment]) -> ChangeRequest:
+    row = stored["change_request"]
+    sealed_by = made(User, stored["sealed_by"])
+    version = stored["policy_version"]
     return made(
         ChangeRequest,
         row,
         project=project,
         environment=next(each for each in path if each.pk == row["environment_id"]),
-        release=made(Release, told["release"], project=project, sealed_by=sealed_by),
-        requested_by=made(User, told["requested_by"]),
-        statement=made(Statement, told["statement"]) if told["statement"] else None,
-        policy_version=made(PolicyVersion, version, policy=made(Policy, told["policy"]))
+        release=made(Release, stored["release"], project=project, sealed_by=sealed_by),
+        requested_by=made(User, stored["requested_by"]),
+        statement=made(Statement, stored["statement"]) if stored["statement"] else None,
+        policy_version=made(PolicyVersion, version, policy=made(Policy, stored["policy"]))
         if version
         else None,
     )
 
 
-def _comment(told: dict[str, Any], request: ChangeRequest) -> Comment:
+def _comment(stored: dict[str, Any], request: ChangeRequest) -> Comment:
     return made(
         Comment,
-        told["comment"],
+        stored["comment"],
         change_request=request,
-        written_by=made(User, told["written_by"]),
-        person=made(User, told["person"]) if told["person"] else None,
-        role=made(Role, told["role"]) if told["role"] else None,
+        written_by=made(User, stored["written_by"]),
+        person=made(User, stored["person"]) if stored["person"] else None,
+        role=made(Role, stored["role"]) if stored["role"] else None,
     )
 
 
-def _review(told: dict[str, Any]) -> Review:
-    people = {name: made(User, told[name]) for name in ("owner", "reviewed_by") if told[name]}
-    return made(Review, told["review"], **people)
+def _review(stored: dict[str, Any]) -> Review:
+    people = {name: made(User, stored[name]) for name in ("owner", "reviewed_by") if stored[name]}
+    return made(Review, stored["review"], **people)
 
 
-def _item(told: dict[str, Any], release: Release) -> ReleaseItem:
-    artifact = made(Artifact, told["artifact"], project=release.project)
-    version = made(ArtifactVersion, told["version"], artifact=artifact)
-    return made(ReleaseItem, told["item"], release=release, artifact_version=version)
+def _item(stored: dict[str, Any], release: Release) -> ReleaseItem:
+    artifact = made(Artifact, stored["artifact"], project=release.project)
+    version = made(ArtifactVersion, stored["version"], artifact=artifact)
+    return made(ReleaseItem, stored["item"], release=release, artifact_version=version)
 
 
-def _gate(told: dict[str, Any], items: list[ReleaseItem]) -> GateResult:
-    result = made(GateResult, told["gate"])
-    result.evidence = made(Evidence, told["evidence"]) if told["evidence"] else None
-    if told["waiver"]:
-        result.waiver = made(Waiver, told["waiver"], waived_by=made(User, told["waived_by"]))
+def _gate(stored: dict[str, Any], items: list[ReleaseItem]) -> GateResult:
+    result = made(GateResult, stored["gate"])
+    result.evidence = made(Evidence, stored["evidence"]) if stored["evidence"] else None
+    if stored["waiver"]:
+        result.waiver = made(Waiver, stored["waiver"], waived_by=made(User, stored["waived_by"]))
     about = next((each for each in items if each.pk == result.item_id), None)
     if about is not None:
         result.item = about

@@ -85,7 +85,7 @@ def steps_of(story: Story) -> list[Step]:
 
 def entries_of(story: Story) -> list[Entry]:
     """Return what happened, oldest first."""
-    may_read_log = story.held.may(Permission.VIEW_AUDIT)
+    may_read_log = story.permissions.may(Permission.VIEW_AUDIT)
     return [
         entry_of(event, number=event.stream_seq, may_read_log=may_read_log)
         for event in story.events

@@ -6,13 +6,13 @@ from functools import cached_property
 from typing import Any
 
 from audit.models import Event
-from catalog.held import Held
 from catalog.models import Environment, User
+from catalog.project_permissions import ProjectPermissions
 from catalog.timeline import newest_of
 from deployments.checks.registry import waits_for_word
 from deployments.models import Deployment, DeploymentState, DeploymentStep, StepState
 from deployments.running import Doubt, Now, runs_in
-from integrations.forges.telling import told
+from integrations.forges.details import with_forge_details
 from portal.change_requests.parts import Parts, read
 from releases.brought import TRAINED
 from releases.commits import Commits, commits_between
@@ -20,7 +20,7 @@ from releases.models import Approval, ChangeRequest, GateResult, ReleaseItem
 from releases.parsers.known import kinds_naming_flaws
 from releases.parsers.port import Parsed
 from releases.policy_document import Policy
-from releases.standing_reports import told_of
+from releases.standing_reports import merged_reports
 from releases.states import UNDER_WAY
 
 
@@ -63,7 +63,11 @@ class Story:
             if item.artifact_version.artifact.kind not in TRAINED
         ]
         sent = commits_between(built)
-        return told(sent, built, self.parts.repositories) if self.parts.repositories else sent
+        return (
+            with_forge_details(sent, built, self.parts.repositories)
+            if self.parts.repositories
+            else sent
+        )
 
     @property
     def gates(self) -> list[GateResult]:
@@ -125,9 +129,9 @@ class Story:
         return self.parts.replaced_by
 
     @property
-    def held(self) -> Held:
+    def permissions(self) -> ProjectPermissions:
         """What the reader may do in the project."""
-        return self.parts.held
+        return self.parts.permissions
 
     @property
     def path(self) -> list[Environment]:
@@ -155,7 +159,7 @@ class Story:
         }
         kinds = {"metrics", *(kind.kind for kind in kinds_naming_flaws())}
         excusing = {gate.excused_by for gate in self.policy.gates} if self.policy else set()
-        return told_of(ids, kinds.union(filter(None, excusing)))
+        return merged_reports(ids, kinds.union(filter(None, excusing)))
 
     @cached_property
     def rules(self) -> list[dict[str, Any]]:

@@ -131,7 +131,7 @@ SELECT json_build_object(
         SELECT json_agg(to_json(f) ORDER BY f.id) FROM forges_repository f
         WHERE f.project_id = cr.project_id AND f.ended_at IS NULL
     ),
-    'held', {held},
+    'permissions', {permissions},
     'last_event', (
         SELECT ae.id FROM audit_event ae WHERE ae.stream = 'change-request/' || cr.number
         ORDER BY ae.stream_seq DESC LIMIT 1

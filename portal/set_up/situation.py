@@ -4,8 +4,8 @@ from collections import defaultdict
 from dataclasses import dataclass
 from functools import cached_property
 
-from catalog.held import Held
 from catalog.models import ArtifactKind, Environment, Membership, Project, User, UserKind
+from catalog.project_permissions import ProjectPermissions
 from deployments.models import Target
 from releases.models import PolicyActivation
 from releases.policy_document import ApprovalRule, Policy
@@ -18,7 +18,7 @@ class Situation:
 
     project: Project
     caller: User
-    held: Held
+    permissions: ProjectPermissions
 
     @cached_property
     def environments(self) -> list[Environment]:

@@ -13,7 +13,7 @@ from portal.set_up.situation import Situation
 
 
 @dataclass(frozen=True)
-class Standing:
+class Progress:
     """How far a step is.
 
     Attributes:
@@ -56,7 +56,7 @@ class Step(ABC):
     needs: ClassVar[Permission] = Permission.MANAGE_PROJECT
 
     @abstractmethod
-    def standing(self, here: Situation) -> Standing:
+    def standing(self, here: Situation) -> Progress:
         """Return how far it is."""
 
     def form(self, here: Situation, data: Any = None) -> forms.Form | None:

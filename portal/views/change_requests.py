@@ -135,7 +135,7 @@ def changing(story: Story) -> dict[str, Any]:
         "overrides": story.parts.overrides,
         "held_later": _held_later(request),
         **_letting_through(story),
-        "may_read_audit": story.held.may(Permission.VIEW_AUDIT),
+        "may_read_audit": story.permissions.may(Permission.VIEW_AUDIT),
         "may_waive": _may_waive(story),
         "comments": story.parts.comments,
         "talk_form": talk_form(story),
@@ -420,15 +420,15 @@ def _may_withdraw(story: Story) -> bool:
     if (ChangeRequestState(request.state), Verb.WITHDRAW) not in TRANSITIONS:
         return False
     own = request.requested_by_id == story.reader.pk
-    return own or story.held.may(Permission.DEPLOY, request.environment_id)
+    return own or story.permissions.may(Permission.DEPLOY, request.environment_id)
 
 
 def _may_waive(story: Story) -> bool:
     """Return whether the reader may accept what a gate has against it; the action asks who made it."""
     request = story.change_request
-    held = any(not GateVerdict(each.outcome).lets_through for each in story.gates)
-    may = story.held.may(Permission.WAIVE_GATE, request.environment_id)
-    return held and may and request.state in CHECKED_AGAIN
+    is_blocked = any(not GateVerdict(each.outcome).lets_through for each in story.gates)
+    may = story.permissions.may(Permission.WAIVE_GATE, request.environment_id)
+    return is_blocked and may and request.state in CHECKED_AGAIN
 
 
 def talk_form(story: Story, data: Any = None) -> CommentForm:
@@ -459,7 +459,7 @@ def _may_review(story: Story) -> bool:
     review, request = story.parts.review, story.change_request
     if review is None or review.reviewed_at is not None or not story.reader.is_person:
         return False
-    may = story.held.may(Permission.APPROVE_CHANGE, request.environment_id)
+    may = story.permissions.may(Permission.APPROVE_CHANGE, request.environment_id)
     return may and story.reader.pk != request.requested_by_id
 
 
@@ -472,7 +472,7 @@ def _held_later(request: ChangeRequest) -> list[str]:
 def _letting_through(story: Story) -> dict[str, Any]:
     """Return the form that lets it through the calendar, or why the reader may not; others cost no query."""
     request, now = story.change_request, timezone.now()
-    if not request.held_by or not story.held.may(Permission.MANAGE_CALENDAR):
+    if not request.held_by or not story.permissions.may(Permission.MANAGE_CALENDAR):
         return {}
     calendar = calendar_for(request, at=now)
     holding = calendar.holding(now)

@@ -100,7 +100,7 @@ class OverviewPage(ProjectPage):
                 )
                 for environment, runs in standing
             ],
-            "is_being_set_up": self.held.may(Permission.MANAGE_PROJECT)
+            "is_being_set_up": self.permissions.may(Permission.MANAGE_PROJECT)
             and self.project.archived_at is None
             and not any(runs.release_id for _, runs in standing),
             "retired": [each for each in everywhere if each.retired_at is not None],
@@ -116,11 +116,11 @@ class OverviewPage(ProjectPage):
                 }
                 for each in releases
             ],
-            "may_audit": self.held.may(Permission.VIEW_AUDIT),
-            "may_manage": self.held.may(Permission.MANAGE_PROJECT),
-            "may_submit": self.held.anywhere(Permission.SUBMIT_CHANGE),
-            "may_seal": self.held.may(Permission.SEAL_RELEASE),
-            "may_register": self.held.may(Permission.REGISTER_ARTIFACT),
+            "may_audit": self.permissions.may(Permission.VIEW_AUDIT),
+            "may_manage": self.permissions.may(Permission.MANAGE_PROJECT),
+            "may_submit": self.permissions.anywhere(Permission.SUBMIT_CHANGE),
+            "may_seal": self.permissions.may(Permission.SEAL_RELEASE),
+            "may_register": self.permissions.may(Permission.REGISTER_ARTIFACT),
         }
 
     def _requests(self, everywhere: Iterable[Environment]) -> list[ChangeRequest]:
@@ -185,7 +185,7 @@ class OverviewPage(ProjectPage):
             return
         if any(each["release"] == now.release for each in waiting[place.pk]):
             return  # it has been asked for, and the card over there says so
-        if self.held.may(Permission.SUBMIT_CHANGE, place.pk):
+        if self.permissions.may(Permission.SUBMIT_CHANGE, place.pk):
             wish = urlencode({"release": now.release_id, "environment": place.pk})
             page = reverse("releases:new-change-request", args=[self.project.slug])
             card.action_url = f"{page}?{wish}"

@@ -24,11 +24,11 @@ class SetUpPage(ProjectPage):
 
     def situation(self) -> Situation:
         """Return what is there now."""
-        return Situation(self.project, self.caller, self.held)
+        return Situation(self.project, self.caller, self.permissions)
 
     def may(self, step: Step) -> bool:
         """Return whether whoever looks may do it at least somewhere; the actions ask for each place."""
-        return self.held.may(step.needs) or self.held.anywhere(step.needs)
+        return self.permissions.may(step.needs) or self.permissions.anywhere(step.needs)
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Answer 204 to an open page in which nothing changed."""

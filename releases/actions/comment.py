@@ -111,7 +111,7 @@ def _settles(before: Comment, by: User) -> bool:
         return False
     if before.person_id is not None:
         return by.pk == before.person_id
-    held = Membership.objects.live().filter(
+    memberships = Membership.objects.live().filter(
         project=before.change_request.project_id, role=before.role_id
     )
-    return held.filter(user=by).exists() or held.filter(team__members=by).exists()
+    return memberships.filter(user=by).exists() or memberships.filter(team__members=by).exists()

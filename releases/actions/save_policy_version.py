@@ -54,11 +54,11 @@ def problems_in(document: Any) -> list[str]:
 
 
 def _checked(document: Any) -> str:
-    if told := problems_in(document):
+    if problems := problems_in(document):
         raise PolicyRefused(
-            f"The policy is refused: {told[0]}"
-            + (f" (and {len(told) - 1} more)" if len(told) > 1 else ""),
-            fields={"document": told},
+            f"The policy is refused: {problems[0]}"
+            + (f" (and {len(problems) - 1} more)" if len(problems) > 1 else ""),
+            fields={"document": problems},
         )
     try:
         return digest_of(document)

@@ -109,8 +109,8 @@ def waivable(change_request: ChangeRequest) -> dict[str, str]:
     """Return what each gate that holds the request up says of all it is about, as it was evaluated last."""
     says: dict[str, str] = {}
     for each in change_request.gate_results.all():
-        held = not GateVerdict(each.outcome).lets_through or each.outcome == GateVerdict.WAIVED
-        if held and each.name not in NEVER_WAIVED:
+        blocks = not GateVerdict(each.outcome).lets_through or each.outcome == GateVerdict.WAIVED
+        if blocks and each.name not in NEVER_WAIVED:
             says[each.name] = f"{says.get(each.name, '')} {each.detail}".strip()
     return says
 
@@ -122,14 +122,14 @@ def _held_up_by(evaluation: Evaluation, gate: str, version: int | None) -> GateF
             "Nobody waives this one: while an author is unknown, nobody can be kept from signing their own "
             "work. Name the authors, or let the policy allow it.",
         )
-    held = [
+    blocking = [
         each
         for each in evaluation.gates
         if not each.lets_through or each.outcome.outcome == GateVerdict.WAIVED
     ]
-    found = [each for each in held if each.gate == gate]
+    found = [each for each in blocking if each.gate == gate]
     if not found:
-        names = ", ".join(dict.fromkeys(each.gate for each in held)) or "none"
+        names = ", ".join(dict.fromkeys(each.gate for each in blocking)) or "none"
         raise InvalidInput.of("gate", f"No gate {gate!r:.80} holds this up. These do: {names}.")
     if version is None:
         return found[0]
@@ -146,8 +146,8 @@ def _refuse_own(evaluation: Evaluation, finding: GateFinding, by: User) -> None:
             f"Nobody waives a gate of their own change: you {excluded[by.pk]}. "
             "Somebody else who may has to."
         )
-    held = [each for each in evaluation.gates if each.gate == finding.gate]
-    if any(by.pk in evidence_makers(each) for each in held):
+    of_gate = [each for each in evaluation.gates if each.gate == finding.gate]
+    if any(by.pk in evidence_makers(each) for each in of_gate):
         raise SelfApproval(
             "You sent the report that this gate was read from. Somebody else has to accept what it says."
         )

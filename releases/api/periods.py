@@ -80,31 +80,31 @@ class PeriodEndpoint(Endpoint):
 
     def visible(self) -> Any:
         """Return those that the caller may see."""
-        return Period.objects.told_to(self.caller).filter(kind=self.kind)
+        return Period.objects.as_seen_by(self.caller).filter(kind=self.kind)
 
     def found(self, pk: int) -> Period:
         """Return the one that the address names."""
         period: Period = one(self.visible().filter(pk=pk), f"no {self.kind.label.lower()} {pk}")
         return period
 
-    def told(self, period: Period, status: int = 200) -> Response:
+    def answer_with(self, period: Period, status: int = 200) -> Response:
         """Answer with it as it stands now."""
         return Response(self.shape(self.found(period.pk)).data, status=status)
 
     def made(self) -> Response:
         """Set what the body says."""
         fields = self._with_projects(self.body(self.asked))
-        return self.told(set_period(self.kind, **fields, by=self.caller), status=201)
+        return self.answer_with(set_period(self.kind, **fields, by=self.caller), status=201)
 
     def changed(self, pk: int) -> Response:
         """Change what the body names."""
         period = self.found(pk)
         fields = self._with_projects(self.body(self.asked, partial=True))
-        return self.told(change_period(period, **fields, by=self.caller))
+        return self.answer_with(change_period(period, **fields, by=self.caller))
 
     def lifted(self, pk: int) -> Response:
         """Lift it."""
-        return self.told(
+        return self.answer_with(
             lift_period(self.found(pk), **self.body(LiftPeriodSerializer), by=self.caller)
         )
 

@@ -150,7 +150,7 @@ def agenda_of(
 
 
 def _periods(reader: User, since: datetime, projects: list[int] | None, tier: str) -> list[Period]:
-    rows = Period.objects.told_to(reader).filter(
+    rows = Period.objects.as_seen_by(reader).filter(
         Q(over_at=None) | Q(over_at__gt=since), Q(lifted_at=None) | Q(lifted_at__gt=since)
     )
     if projects is not None:

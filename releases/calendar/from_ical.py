@@ -92,21 +92,21 @@ class _Clocks:
         }
         self._known: dict[str, str] = {}
 
-    def zone_of(self, told: Any) -> str:
+    def zone_of(self, written: Any) -> str:
         """Return whose clocks tell a time of the file."""
-        named = str(told.params.get("TZID", ""))
+        named = str(written.params.get("TZID", ""))
         if not named:
-            return "UTC" if getattr(told.dt, "tzinfo", None) else self._own
+            return "UTC" if getattr(written.dt, "tzinfo", None) else self._own
         if named not in self._known:
             self._known[named] = self._place(named)
         return self._known[named]
 
-    def moment(self, told: Any) -> datetime:
+    def moment(self, written: Any) -> datetime:
         """Return a time of the file; a whole day begins at midnight."""
-        when = told.dt
+        when = written.dt
         if not isinstance(when, datetime):
             when = datetime.combine(when, time())
-        return when.replace(tzinfo=ZoneInfo(self.zone_of(told))).astimezone(UTC)
+        return when.replace(tzinfo=ZoneInfo(self.zone_of(written))).astimezone(UTC)
 
     def _place(self, named: str) -> str:
         """Return the zone by its name, by that of Windows, or else one whose clocks are the same."""
@@ -183,8 +183,8 @@ def _first_time(event: Any, clocks: _Clocks) -> Span:
 
 
 def _left_out(event: Any, clocks: _Clocks) -> set[datetime]:
-    told = event.get("exdate", [])
-    lists = told if isinstance(told, list) else [told]
+    excluded = event.get("exdate", [])
+    lists = excluded if isinstance(excluded, list) else [excluded]
     return {clocks.moment(each) for days in lists for each in days.dts}
 
 

@@ -54,10 +54,10 @@ class Settable:
     def why_not_through(self, calendar: Calendar, holding: Iterable[Holding]) -> str:
         """Return why no change may be let through these, or nothing; locks are for whoever asks."""
         periods = [each for each in holding if each.what != LOCK]
-        held = {each.pk for each in periods if each.pk}
-        if len(held) < len(periods):  # all change windows are closed, and they are one thing
-            held |= {window.pk for window in calendar.windows}
-        for period in Period.objects.filter(pk__in=held).order_by("pk"):
+        period_ids = {each.pk for each in periods if each.pk}
+        if len(period_ids) < len(periods):  # all change windows are closed, and they are one thing
+            period_ids |= {window.pk for window in calendar.windows}
+        for period in Period.objects.filter(pk__in=period_ids).order_by("pk"):
             if not self.may(period):
                 where = "other projects as well" if period.project_ids else "every project"
                 return (
@@ -71,6 +71,6 @@ def set_by(user: User) -> Settable:
     projects = Project.objects.order_by("name")
     if not administers(user):
         verb = Permission.MANAGE_CALENDAR.codename
-        held = ProjectUserObjectPermission.objects.held_by(user, verb)
-        projects = projects.filter(pk__in=held.values("content_object_id"))
+        grants = ProjectUserObjectPermission.objects.held_by(user, verb)
+        projects = projects.filter(pk__in=grants.values("content_object_id"))
     return Settable(user, projects)

@@ -83,8 +83,8 @@ def is_same(revision: CardRevision | None, draft: Draft) -> bool:
     if revision is None:
         return False
     owner_id = draft.owner.pk if draft.owner else None
-    held = (revision.content, revision.owner_id, revision.risk_tier)
-    return held == (draft.content, owner_id, draft.risk_tier)
+    saved = (revision.content, revision.owner_id, revision.risk_tier)
+    return saved == (draft.content, owner_id, draft.risk_tier)
 
 
 def write_revision(

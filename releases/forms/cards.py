@@ -76,10 +76,10 @@ class CardForm(forms.Form):
 
 def typed_content(content: Mapping[str, Any]) -> dict[str, Any]:
     """Return a card's content as it stands in the form, with a blank row below those that are there."""
-    held = {field.name: typed(field, content.get(field.name)) for field in FIELDS}
+    values = {field.name: typed(field, content.get(field.name)) for field in FIELDS}
     return {
         name: [*value, {}][:MOST_ROWS] if isinstance(value, list) else value
-        for name, value in held.items()
+        for name, value in values.items()
     }
 
 

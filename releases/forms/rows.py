@@ -115,16 +115,16 @@ def regrown(form: forms.Form, data: Mapping[str, Any]) -> dict[str, Any] | None:
     """Return what the form holds after a row was asked for or taken away; None if none was."""
     if ADD not in data and REMOVE not in data:
         return None
-    held = {
+    values = {
         name: field.widget.value_from_datadict(data, {}, name)
         for name, field in form.fields.items()
     }
     name, place = str(data.get(ADD, "")), _PLACE.fullmatch(str(data.get(REMOVE, "")))
     if isinstance(form.fields.get(name), RowsField):
-        held[name] = [*held[name], {}][:MOST_ROWS]
+        values[name] = [*values[name], {}][:MOST_ROWS]
     if place and isinstance(form.fields.get(place[1]), RowsField):
-        del held[place[1]][int(place[2]) : int(place[2]) + 1]
-    return held
+        del values[place[1]][int(place[2]) : int(place[2]) + 1]
+    return values
 
 
 def _cells(name: str, field: RowsField, row: Mapping[str, str], place: int) -> Iterator[Cell]:

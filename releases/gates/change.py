@@ -63,11 +63,11 @@ def judge_change(gate: Gate, compare: Compare, item: Item, sides: Sides) -> Gate
         (word for word in _WORST_FIRST if any(one.verdict == word for one in said)),
         GateVerdict.PASS,
     )
-    told = [one for one in said if one.verdict != GateVerdict.PASS] or said
-    remedies = [one.remedy for one in told if one.remedy]
+    deciding = [one for one in said if one.verdict != GateVerdict.PASS] or said
+    remedies = [one.remedy for one in deciding if one.remedy]
     return GateOutcome(
         verdict,
-        f"{item}: {' '.join(dict.fromkeys(one.sentence for one in told))}",
+        f"{item}: {' '.join(dict.fromkeys(one.sentence for one in deciding))}",
         (gate.satisfied_by or " ".join(dict.fromkeys(remedies)))
         if verdict != GateVerdict.PASS
         else "",

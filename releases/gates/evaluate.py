@@ -58,7 +58,7 @@ def evaluate_gate(
         return judge_licenses(gate, gate.licenses, item, {} if evidence is None else evidence.facts)
     report = evidence if gate.evidence else None
     names = _names_read(gate.expression)
-    facts, remark = _told_by(report, names)
+    facts, remark = _facts_for(report, names)
     variables = _variables(item, facts, context)
     if not reads(gate.expression, "card"):
         answer = _ask(gate, item, variables)
@@ -90,11 +90,11 @@ def evaluate_for_items(
 def combine(outcomes: Iterable[GateOutcome]) -> GateOutcome:
     """Return the worst of at least one outcome, with the sentences of all that are no pass."""
     ordered = sorted(outcomes, key=lambda one: _WORST_FIRST.index(one.outcome))
-    told = [one for one in ordered if one.outcome != GateVerdict.PASS] or ordered
+    deciding = [one for one in ordered if one.outcome != GateVerdict.PASS] or ordered
     return GateOutcome(
         ordered[0].outcome,
-        " ".join(dict.fromkeys(one.sentence for one in told)),
-        " ".join(dict.fromkeys(one.satisfied_by for one in told if one.satisfied_by)),
+        " ".join(dict.fromkeys(one.sentence for one in deciding)),
+        " ".join(dict.fromkeys(one.satisfied_by for one in deciding if one.satisfied_by)),
     )
 
 
@@ -108,7 +108,7 @@ def _names_read(expression: str) -> frozenset[str]:
     )
 
 
-def _told_by(report: EvidenceSeen | None, names: frozenset[str]) -> tuple[Facts, str]:
+def _facts_for(report: EvidenceSeen | None, names: frozenset[str]) -> tuple[Facts, str]:
     """Return the facts for a rule that reads these names, and what has to be said beside its answer."""
     if report is None:
         return {}, ""

@@ -67,8 +67,8 @@ def judge_fairness(
     refused = [sentence for verdict, sentence in said if verdict == GateVerdict.FAIL]
     unclear = [sentence for verdict, sentence in said if verdict == GateVerdict.INCONCLUSIVE]
     if not refused and not unclear:
-        told = " ".join(sentence for _, sentence in said)
-        return GateOutcome(GateVerdict.PASS, f"{item}: {told}")
+        sentences = " ".join(sentence for _, sentence in said)
+        return GateOutcome(GateVerdict.PASS, f"{item}: {sentences}")
     verdict = gate.refusal if refused else GateVerdict.INCONCLUSIVE
     if refused and unclear and verdict == GateVerdict.WARN:
         # A warning about one group does not let another through that nobody could judge.

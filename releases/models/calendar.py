@@ -43,8 +43,8 @@ class PeriodQuerySet(models.QuerySet["Period"]):
         seen = list(visible_project_ids(user).values_list("content_object_id", flat=True))
         return self.filter(models.Q(project_ids=[]) | models.Q(project_ids__overlap=seen))
 
-    def told_to(self, user: "User") -> "PeriodQuerySet":
-        """Return the same with ``projects`` (slugs) and ``project_names``, as far as the account may see them."""
+    def as_seen_by(self, user: "User") -> "PeriodQuerySet":
+        """Return the same with ``projects`` (slugs) and ``project_names`` that the account may see."""
         named = models.Func(
             models.F("pk"),
             models.OuterRef("project_ids"),

@@ -11,9 +11,9 @@ from django.urls import reverse
 from django.utils.functional import cached_property
 
 from catalog.actions.add_authors import add_authors
-from catalog.held import held_in
 from catalog.models import ArtifactVersion, Bar
 from catalog.permissions import Permission
+from catalog.project_permissions import permissions_in
 from catalog.views.page import Page, PageAction
 from catalog.views.paging import slice_of
 from catalog.views.projects import ProjectPage
@@ -62,7 +62,7 @@ class ArtifactsPage(ProjectPage):
             **super().context(),
             "shown": slice_of(listed, self.request, descending=True, size=PAGE_SIZE),
             "filter": asked,
-            "may_seal": self.held.may(Permission.SEAL_RELEASE),
+            "may_seal": self.permissions.may(Permission.SEAL_RELEASE),
         }
 
 
@@ -83,14 +83,14 @@ class ArtifactVersionPage(Page):
         """Show what it is, what is known about it, and where it went."""
         version, barred = self.version, bars_on_version(self.version)
         project = version.artifact.project
-        held = held_in(project, self.caller)
+        permissions = permissions_in(project, self.caller)
         releases = version.releases.annotate(runs_in=names_where_it_runs(project)).order_by("-id")
         artifacts = reverse("releases:artifacts", args=[project.slug])
         asked = self.request.GET.get("against", "")
         return {
             "version": version,
             "barred": barred,
-            "may_bar": not barred and held.may(Permission.BAR_CONTENT),
+            "may_bar": not barred and permissions.may(Permission.BAR_CONTENT),
             "against": compared_in(version, asked) if is_compared(version) else None,
             "model_card": summary_of(version, self.caller),
             "artifact": version.artifact,
@@ -98,9 +98,9 @@ class ArtifactVersionPage(Page):
             "registered_by_kind": kind_of(version.registered_by),
             **reports_about(version.evidence.all()),
             "releases": releases[:MOST_RELEASES],
-            "may_add_evidence": held.may(Permission.ADD_EVIDENCE),
-            "may_seal": held.may(Permission.SEAL_RELEASE),
-            "may_name_authors": held.may(Permission.REGISTER_ARTIFACT),
+            "may_add_evidence": permissions.may(Permission.ADD_EVIDENCE),
+            "may_seal": permissions.may(Permission.SEAL_RELEASE),
+            "may_name_authors": permissions.may(Permission.REGISTER_ARTIFACT),
             "authors_form": MissingAuthorsForm(),
             "evidence_form": EvidenceForm(),
             "mixed_form": MixedReportsForm(),

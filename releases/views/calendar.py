@@ -30,7 +30,7 @@ MOST_STANDING: Final = 50
 _A_WEEK: Final = timedelta(days=7)
 
 
-class Held(NamedTuple):
+class PeriodOnDay(NamedTuple):
     """A freeze or a change window on one day."""
 
     period: Period
@@ -47,7 +47,7 @@ class Day:
     is_today: bool
     is_outside: bool
     """Of the month before or after."""
-    periods: list[Held] = field(default_factory=list)
+    periods: list[PeriodOnDay] = field(default_factory=list)
     locks: list[Lock] = field(default_factory=list)
     changes: list[Change] = field(default_factory=list)
     left_out: Counter[int] = field(default_factory=Counter)
@@ -62,10 +62,10 @@ class Day:
             for place, before in enumerate(self.periods):
                 if before.period.pk == period.pk:
                     hours = format_html("{} and {}", before.hours, _hours(planned.span, self.date))
-                    self.periods[place] = Held(period, hours)
+                    self.periods[place] = PeriodOnDay(period, hours)
                     return
         if len(self.periods) < MOST_PERIODS[view]:
-            self.periods.append(Held(period, _hours(planned.span, self.date)))
+            self.periods.append(PeriodOnDay(period, _hours(planned.span, self.date)))
         else:
             self.left_out[period.pk] += 1
 
@@ -171,10 +171,12 @@ def day_asked(request: HttpRequest) -> date | None:
 def _with_teams(projects: "QuerySet[Project]", settable: "Settable") -> list[Any]:
     """Return the projects, each with its teams and whether one may set something there; one query."""
     teams = Team.objects.filter(memberships__project=OuterRef("pk"), memberships__ended_at=None)
-    told = teams.order_by().distinct().values(told=JSONObject(id="pk", name="name"))
-    held = settable.projects.order_by().filter(pk=OuterRef("pk"))
+    choices = teams.order_by().distinct().values(choice=JSONObject(id="pk", name="name"))
+    is_settable = settable.projects.order_by().filter(pk=OuterRef("pk"))
     return list(
-        projects.order_by("name").annotate(in_teams=ArraySubquery(told), may_set=Exists(held))
+        projects.order_by("name").annotate(
+            in_teams=ArraySubquery(choices), may_set=Exists(is_settable)
+        )
     )
 
 

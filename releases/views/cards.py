@@ -15,9 +15,9 @@ from django.utils.functional import cached_property
 
 from audit.errors import NotRecordable
 from catalog.errors import DomainError
-from catalog.held import Held, held_in
 from catalog.models import ArtifactKind, ArtifactVersion, ProjectUserObjectPermission
 from catalog.permissions import Permission, administers
+from catalog.project_permissions import ProjectPermissions, permissions_in
 from catalog.views.page import FormPage, Page, PageAction
 from catalog.views.refusals import status_of
 from releases.actions.import_card import import_card
@@ -73,14 +73,14 @@ class CardPage(Page):
         return found
 
     @cached_property
-    def held(self) -> Held:
+    def permissions(self) -> ProjectPermissions:
         """What whoever looks may do here."""
-        return held_in(self.version.artifact.project, self.caller)
+        return permissions_in(self.version.artifact.project, self.caller)
 
     @property
     def may_edit(self) -> bool:
         """Whether whoever looks may write and review cards here."""
-        return self.held.may(Permission.EDIT_MODEL_CARD)
+        return self.permissions.may(Permission.EDIT_MODEL_CARD)
 
     @cached_property
     def revisions(self) -> list[CardRevision]:
@@ -228,11 +228,11 @@ class EditCard(_WritesCard):
     def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Save it; or show the same with a row more or less, and save nothing."""
         project = self.version.artifact.project
-        held = regrown(CardForm(project), request.POST)
-        if held is None:
+        values = regrown(CardForm(project), request.POST)
+        if values is None:
             return super().post(request, **kwargs)
         new = request.POST.get(ADD, "")
-        return self.show(form=CardForm(project, initial={**held, ADD: new}))
+        return self.show(form=CardForm(project, initial={**values, ADD: new}))
 
     def act(self, fields: dict[str, Any]) -> str:
         """Save a revision."""

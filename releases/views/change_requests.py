@@ -47,7 +47,7 @@ class ChangeRequestsPage(ProjectPage):
         return {
             **super().context(),
             **listed(self, requests, asked),
-            "may_submit": self.held.anywhere(Permission.SUBMIT_CHANGE),
+            "may_submit": self.permissions.anywhere(Permission.SUBMIT_CHANGE),
         }
 
 
@@ -91,7 +91,7 @@ class NewChangeRequest(FormPage, ProjectPage):
     def environments(self) -> list[Environment]:
         """Those to which this account may ask for changes."""
         path = list(self.project.environments.in_use().order_by("position"))
-        allowed = [each for each in path if self.held.may(Permission.SUBMIT_CHANGE, each.pk)]
+        allowed = [each for each in path if self.permissions.may(Permission.SUBMIT_CHANGE, each.pk)]
         if path and not allowed:
             require(Permission.SUBMIT_CHANGE, self.caller, path[0])
         return allowed

@@ -107,7 +107,7 @@ class PeriodPage(Page):
     @cached_property
     def period(self) -> Period:
         """The freeze or change window of the address."""
-        found = Period.objects.told_to(self.caller).filter(pk=self.kwargs["pk"]).first()
+        found = Period.objects.as_seen_by(self.caller).filter(pk=self.kwargs["pk"]).first()
         if found is None:
             raise Http404("There is no such freeze or change window.")
         return found

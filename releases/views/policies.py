@@ -135,8 +135,8 @@ class PolicyPage(Page):
         """Return where whoever looks may choose the policy."""
         if administers(self.caller):
             return Environment.objects.in_use()
-        held = environment_ids_with(self.caller, Permission.ACTIVATE_POLICY)
-        return Environment.objects.filter(pk__in=held)
+        permitted = environment_ids_with(self.caller, Permission.ACTIVATE_POLICY)
+        return Environment.objects.filter(pk__in=permitted)
 
     def context(self) -> dict[str, Any]:
         """Show one version in words and as JSON, and what can be done with it."""
@@ -223,7 +223,7 @@ class ChoosePolicy(FormPage, EnvironmentPart):
     def context(self) -> dict[str, Any]:
         """Show the form to those who may choose."""
         check_in_use(self.environment)
-        if not self.held.may(Permission.ACTIVATE_POLICY, self.environment.pk):
+        if not self.permissions.may(Permission.ACTIVATE_POLICY, self.environment.pk):
             require(Permission.ACTIVATE_POLICY, self.caller, self.environment)
         return {
             **super().context(),

@@ -57,7 +57,7 @@ class ReleasesPage(ProjectPage):
             **super().context(),
             "shown": shown,
             "rows": rows,
-            "may_seal": self.held.may(Permission.SEAL_RELEASE),
+            "may_seal": self.permissions.may(Permission.SEAL_RELEASE),
         }
 
 
@@ -117,9 +117,9 @@ class ReleasePage(ProjectPage):
             "requests": [row_of(each, ask=held_up_by(each), with_risk=False) for each in requests],
             **reports_about(release.evidence.all()),
             "barred": barred,
-            "may_bar": not barred and self.held.may(Permission.BAR_CONTENT),
-            "may_submit": not barred and self.held.anywhere(Permission.SUBMIT_CHANGE),
-            "may_add_evidence": self.held.may(Permission.ADD_EVIDENCE),
+            "may_bar": not barred and self.permissions.may(Permission.BAR_CONTENT),
+            "may_submit": not barred and self.permissions.anywhere(Permission.SUBMIT_CHANGE),
+            "may_add_evidence": self.permissions.may(Permission.ADD_EVIDENCE),
             "evidence_form": EvidenceForm(),
             "mixed_form": MixedReportsForm(),
         }

@@ -54,7 +54,7 @@ class ReplayPage(PolicyVersionPage):
 
 def _parts(found: Any) -> list[dict[str, Any]]:
     """Return the lists of requests with which it would have gone otherwise."""
-    told = (
+    sentence = (
         ("bad", "Blocked", "Went through their gates, and would not have.", found.blocked),
         ("good", "Freed", "Were held up by a gate, and would not have been.", found.freed),
         ("warn", "Nobody to sign", "Too few people could have signed.", found.unsignable),
@@ -69,5 +69,5 @@ def _parts(found: Any) -> list[dict[str, Any]]:
             "cases": cases[:MOST_SHOWN],
             "more": max(0, len(cases) - MOST_SHOWN),
         }
-        for tone, title, text, cases in told
+        for tone, title, text, cases in sentence
     ]

@@ -27,7 +27,7 @@ class SignersPage(ProjectPage):
     def context(self) -> dict[str, Any]:
         """List them."""
         trusted = TrustedSigner.objects.standing().filter(project=self.project)
-        may_manage = self.held.may(Permission.MANAGE_PROJECT)
+        may_manage = self.permissions.may(Permission.MANAGE_PROJECT)
         return {
             **super().context(),
             "signers": trusted.select_related("added_by"),

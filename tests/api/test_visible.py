@@ -5,7 +5,6 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
-from catalog.held import held_in
 from catalog.models import Environment, EnvironmentUserObjectPermission, Project, User
 from catalog.models import ProjectUserObjectPermission as Grant
 from catalog.permissions import (
@@ -15,7 +14,8 @@ from catalog.permissions import (
     administers,
     allowed,
 )
-from catalog.seen import project_with_held, visible_project
+from catalog.project_permissions import permissions_in
+from catalog.seen import project_with_permissions, visible_project
 from tests import factories
 
 
@@ -42,13 +42,15 @@ def test_a_verb_is_allowed_to_those_who_hold_it(people):
     for user in (user for user in people if user.is_active and not administers(user)):
         for project in Project.objects.all():
             for permission in PROJECT_PERMISSIONS:
-                held = Grant.objects.held_by(user, permission.codename)
-                expected = held.filter(content_object=project).exists()
+                permissions = Grant.objects.held_by(user, permission.codename)
+                expected = permissions.filter(content_object=project).exists()
                 assert allowed(user, permission, project) == expected, (user, permission)
         for environment in Environment.objects.all():
             for permission in ENVIRONMENT_PERMISSIONS:
-                held = EnvironmentUserObjectPermission.objects.held_by(user, permission.codename)
-                expected = held.filter(content_object=environment).exists()
+                permissions = EnvironmentUserObjectPermission.objects.held_by(
+                    user, permission.codename
+                )
+                expected = permissions.filter(content_object=environment).exists()
                 assert allowed(user, permission, environment) == expected, (user, permission)
 
 
@@ -62,21 +64,24 @@ def test_who_is_deactivated_is_allowed_nothing_although_their_session_says_other
 def test_what_is_held_is_what_the_querysets_say(people):
     for user in (user for user in people if user.is_active):
         for project in Project.objects.all():
-            held = held_in(project, user)
+            permissions = permissions_in(project, user)
             for permission in PROJECT_PERMISSIONS - NEVER_BY_SUPERUSER:
-                assert held.may(permission) == allowed(user, permission, project), (
+                assert permissions.may(permission) == allowed(user, permission, project), (
                     user,
                     permission,
                 )
             for environment in project.environments.all():
                 for permission in ENVIRONMENT_PERMISSIONS:
                     expected = allowed(user, permission, environment)
-                    assert held.may(permission, environment.pk) == expected, (user, permission)
+                    assert permissions.may(permission, environment.pk) == expected, (
+                        user,
+                        permission,
+                    )
 
 
 def test_a_project_and_what_is_held_there_are_read_together(people):
     for user in (user for user in people if user.is_active):
         for project in Project.objects.all():
-            found = project_with_held(project.slug, caller=user)
+            found = project_with_permissions(project.slug, caller=user)
             visible = Project.objects.visible_to(user).filter(pk=project.pk).exists()
-            assert found == ((project, held_in(project, user)) if visible else None)
+            assert found == ((project, permissions_in(project, user)) if visible else None)

@@ -20,10 +20,10 @@ def test_what_is_listed_and_what_is_told_later_is_everything(contract, cluster, 
     assert listed == ["before"]
     contract.deployments.create(body=deployment("after", replicas=0), namespace=namespace)
     contract.deployments.delete(name="before", namespace=namespace)
-    told = list(cluster.changes("Deployment", namespace, since, seconds=2))
-    seen = [(name_of(each.live), each.is_gone) for each in told if each.live]
+    specified = list(cluster.changes("Deployment", namespace, since, seconds=2))
+    seen = [(name_of(each.live), each.is_gone) for each in specified if each.live]
     assert seen.index(("after", False)) < seen.index(("before", True))
-    assert int(told[-1].revision) > int(since)
+    assert int(specified[-1].revision) > int(since)
 
 
 def test_a_change_is_told_at_once_and_says_who_made_it(contract, cluster, namespace):
@@ -42,10 +42,10 @@ def test_a_change_is_told_at_once_and_says_who_made_it(contract, cluster, namesp
         ),
     ).start()
     for change in cluster.changes("Deployment", namespace, since, seconds=10):
-        (told,) = workload_of("Deployment", change.live).told if change.live else (None,)
-        if told and told.image == AFTER:
+        (specified,) = workload_of("Deployment", change.live).specified if change.live else (None,)
+        if specified and specified.image == AFTER:
             break
-    assert told.by == "kubectl-set"
+    assert specified.by == "kubectl-set"
 
 
 def test_a_pod_says_whose_it_is_and_what_it_runs(contract, cluster, namespace):

@@ -22,7 +22,7 @@ def test_only_the_image_of_a_container_is_taken_over(contract, cluster, charted,
         name="api", namespace=workload.namespace
     )
     seen = workload_of(kind.value, live.to_dict())
-    assert [(each.image, each.by) for each in seen.told] == [(AFTER, "")]
+    assert [(each.image, each.by) for each in seen.specified] == [(AFTER, "")]
     pod = live.spec.jobTemplate.spec if kind is WorkloadKind.CRON_JOB else live.spec
     (container,) = pod.template.spec.containers
     assert container.env[0].value == "info"

@@ -20,7 +20,7 @@ from deployments.findings.waiting import Waiting
 from deployments.findings.ways_out import adopt, restore
 from deployments.observation.lookout import Pace
 from deployments.observation.mirror import Observation, Sighting
-from deployments.observation.seen import Image, Told, Workload
+from deployments.observation.seen import Image, SpecifiedImage, Workload
 from deployments.observation.watcher import WatchingProcess, take_lead
 from models_registry.models import Finding
 from portal.change_requests.changes import rows_of
@@ -46,14 +46,18 @@ class Place:
     def target(self):
         return self.ground.staging.target
 
-    def see(self, *images, told=None, later=0, short=False, replicas=True, workloads=True):
+    def see(self, *images, specified=None, later=0, short=False, replicas=True, workloads=True):
         """Let the watcher have seen these images in api/app; ``later``: seconds that have passed since."""
         self.waiting.since = {
             key: since - timedelta(seconds=later) for key, since in self.waiting.since.items()
         }
         image = images[0].image if images else ""
-        told = told or Told("Deployment", "api", "app", image, image.rpartition("@")[2])
-        workload = Workload("Deployment", "api", (told,), is_short=short, is_stopped=not replicas)
+        specified = specified or SpecifiedImage(
+            "Deployment", "api", "app", image, image.rpartition("@")[2]
+        )
+        workload = Workload(
+            "Deployment", "api", (specified,), is_short=short, is_stopped=not replicas
+        )
         seen = Observation(tuple(sorted(images)), (workload,) if workloads else ())
         note_what_runs(self.target, Sighting(seen), self.waiting)
         return list(Finding.objects.unsettled().order_by("pk"))
@@ -79,7 +83,9 @@ def place(payments, version):
 
 def by_hand(digest=OTHER):
     reference = f"registry.example.com/payments-api@{digest}"
-    return Told("Deployment", "api", "app", reference, digest, "kubectl-set", timezone.now())
+    return SpecifiedImage(
+        "Deployment", "api", "app", reference, digest, "kubectl-set", timezone.now()
+    )
 
 
 def kinds(findings):
@@ -91,17 +97,17 @@ def test_what_runs_as_approved_is_no_finding(place, version):
 
 
 def test_a_change_by_hand_is_found_before_its_first_pod_starts(place, version):
-    (finding,) = place.see(image(version.digest), told=by_hand())
+    (finding,) = place.see(image(version.digest), specified=by_hand())
     assert finding.kind == "changed_by_hand"
     assert "kubectl-set set api/app to" in finding.sentence
     assert finding.owner == factories.person("priya")
-    assert [finding] == place.see(image(OTHER), told=by_hand(), later=60)
+    assert [finding] == place.see(image(OTHER), specified=by_hand(), later=60)
     assert place.see(image(version.digest)) == []
     finding.refresh_from_db()
     assert (finding.state, finding.comment) == ("settled", "It is as it should be again.")
     events = Event.objects.filter(stream=place.ground.staging.audit_stream).order_by("id")
-    told = [each.type for each in events if "found" in each.type or "finding" in each.type]
-    assert told == ["deployments.found", "deployments.finding_closed"]
+    specified = [each.type for each in events if "found" in each.type or "finding" in each.type]
+    assert specified == ["deployments.found", "deployments.finding_closed"]
 
 
 def test_the_projects_page_calls_as_approved_only_what_is_seen_to_be(place, version, client):
@@ -114,7 +120,7 @@ def test_the_projects_page_calls_as_approved_only_what_is_seen_to_be(place, vers
     take_lead("a watcher")
     place.see(image(version.digest))
     assert "As approved" in page()
-    (finding,) = place.see(image(version.digest), told=by_hand())
+    (finding,) = place.see(image(version.digest), specified=by_hand())
     assert "As approved" not in page()
     assert f'href="/findings/{finding.pk}/"' in page()
     place.see(image(version.digest))
@@ -131,22 +137,22 @@ def test_many_findings_at_once_do_not_hold_up_the_next_change(place, version, mo
     assert place.see(*seen) == []
     assert kinds(place.see(*seen, later=60)) == ["unbound"] * 2
     assert place.waiting.look_again_at <= timezone.now()
-    assert "changed_by_hand" in kinds(place.see(*seen, told=by_hand()))
-    assert len(place.see(*seen, told=by_hand())) == 5
+    assert "changed_by_hand" in kinds(place.see(*seen, specified=by_hand()))
+    assert len(place.see(*seen, specified=by_hand())) == 5
     assert place.waiting.look_again_at is None
 
 
 def test_another_change_by_hand_is_another_finding(place, version):
-    (first,) = place.see(image(version.digest), told=by_hand())
-    (second,) = place.see(image(version.digest), told=by_hand(f"sha256:{'d' * 64}"))
+    (first,) = place.see(image(version.digest), specified=by_hand())
+    (second,) = place.see(image(version.digest), specified=by_hand(f"sha256:{'d' * 64}"))
     assert first.pk != second.pk
 
 
 def test_pods_that_run_something_else_are_found_when_it_stays_so(place, version):
     strange = image(OTHER)
-    told = Told("Deployment", "api", "app", "", version.digest)
-    assert place.see(image(version.digest), strange, told=told) == []
-    (finding,) = place.see(image(version.digest), strange, told=told, later=11)
+    specified = SpecifiedImage("Deployment", "api", "app", "", version.digest)
+    assert place.see(image(version.digest), strange, specified=specified) == []
+    (finding,) = place.see(image(version.digest), strange, specified=specified, later=11)
     assert finding.kind == "not_approved"
 
 
@@ -159,8 +165,8 @@ def test_a_tag_that_moved_is_told_apart(place, version):
 def test_a_rollout_from_one_tag_to_another_is_no_tag_that_moved(place, version):
     repository = "registry.example.com/payments-api"
     going = image(f"sha256:{'d' * 64}", f"{repository}:hotfix-1")
-    told = by_hand()
-    (finding,) = place.see(going, image(OTHER, f"{repository}:hotfix-2"), told=told)
+    specified = by_hand()
+    (finding,) = place.see(going, image(OTHER, f"{repository}:hotfix-2"), specified=specified)
     assert finding.kind == "changed_by_hand"
 
 
@@ -206,21 +212,21 @@ def test_too_few_ready_pods_are_found_after_a_minute(place, version):
 def test_nothing_is_found_while_something_is_carried_out(place, version):
     request = place.ground.request(place.ground.version())
     assert claim(request.number, worker="one")
-    assert place.see(image(version.digest), told=by_hand()) == []
+    assert place.see(image(version.digest), specified=by_hand()) == []
 
 
 def test_an_accepted_finding_comes_back_when_its_time_is_over(place, version):
-    (finding,) = place.see(image(version.digest), told=by_hand())
+    (finding,) = place.see(image(version.digest), specified=by_hand())
     until = timezone.now() + timedelta(hours=1)
     accepted = accept_finding(finding, reason="A test.", until=until, by=factories.person("priya"))
     assert accepted.state == "accepted"
-    assert [each.state for each in place.see(image(OTHER), told=by_hand())] == ["accepted"]
+    assert [each.state for each in place.see(image(OTHER), specified=by_hand())] == ["accepted"]
     Finding.objects.update(accepted_until=timezone.now())
-    assert [each.state for each in place.see(image(OTHER), told=by_hand())] == ["open"]
+    assert [each.state for each in place.see(image(OTHER), specified=by_hand())] == ["open"]
 
 
 def test_who_may_not_deploy_there_accepts_nothing(place, version):
-    (finding,) = place.see(image(version.digest), told=by_hand())
+    (finding,) = place.see(image(version.digest), specified=by_hand())
     with pytest.raises(NotPermitted):
         accept_finding(finding, reason="Why not.", by=factories.person("vera"))
     with pytest.raises(InvalidInput):
@@ -235,7 +241,7 @@ def test_who_may_not_deploy_there_accepts_nothing(place, version):
 
 def test_restoring_puts_the_approved_back_through_policy(place, version, api):
     api.by_kubectl("api", HAND, manager="kubectl-set")
-    (finding,) = place.see(image(version.digest), told=by_hand())
+    (finding,) = place.see(image(version.digest), specified=by_hand())
     priya = factories.person("priya")
     request = restore(finding, reason="Nobody asked for it.", by=priya)
     assert (request.kind, request.release.items.get().artifact_version) == ("rollback", version)
@@ -254,7 +260,7 @@ def test_restoring_puts_the_approved_back_through_policy(place, version, api):
 
 
 def test_adopting_asks_for_what_runs(place, version):
-    (finding,) = place.see(image(OTHER), told=by_hand())
+    (finding,) = place.see(image(OTHER), specified=by_hand())
     request = adopt(finding, reason="It mends the outage.", by=factories.admin())
     asked = request.release.items.get().artifact_version
     assert (request.kind, asked.digest) == ("promotion", OTHER)
@@ -264,7 +270,7 @@ def test_adopting_asks_for_what_runs(place, version):
 
 
 def test_findings_are_listed_with_those_of_models_and_filtered(place, version):
-    (finding,) = place.see(image(version.digest), told=by_hand())
+    (finding,) = place.see(image(version.digest), specified=by_hand())
     vera = client_of(factories.person("vera"))
     (row,) = vera.get("/api/v1/findings/?state=open&project=payments&kind=changed_by_hand").json()[
         "results"
@@ -278,19 +284,19 @@ def test_findings_are_listed_with_those_of_models_and_filtered(place, version):
 
 
 def test_who_may_register_no_image_reads_so_before_adopting_one(place, version, client):
-    (finding,) = place.see(image(version.digest), told=by_hand())
+    (finding,) = place.see(image(version.digest), specified=by_hand())
     factories.member("olga", place.ground.project, "operator")
-    told = []
+    specified = []
     for username in ("olga", "priya"):
         client.force_login(factories.person(username))
-        told.append(client.get(f"/findings/{finding.pk}/").content.decode())
-    assert ["may register an image" in each for each in told] == [True, False]
-    assert all("Ask for what runs" in each for each in told)
+        specified.append(client.get(f"/findings/{finding.pk}/").content.decode())
+    assert ["may register an image" in each for each in specified] == [True, False]
+    assert all("Ask for what runs" in each for each in specified)
 
 
 def test_operators_find_it_in_their_inbox_and_on_the_page(place, version):
     before = count_waiting_for(factories.person("priya"))
-    (finding,) = place.see(image(version.digest), told=by_hand())
+    (finding,) = place.see(image(version.digest), specified=by_hand())
     assert count_waiting_for(factories.person("priya")) == before + 1
     browser = Client()
     browser.force_login(factories.person("priya"))

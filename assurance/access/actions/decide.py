@@ -137,7 +137,7 @@ def _revoke(right: Right, *, by: User) -> None:
     elif right.membership is not None:
         end_membership(right.membership, by=by)
     elif right.way == Way.PORTAL:
-        held = right.account.user_permissions.filter(content_type__app_label="catalog")
+        granted = right.account.user_permissions.filter(content_type__app_label="catalog")
         known = {each.value.partition(".")[2] for each in PortalPermission}
-        rest = known.intersection(held.values_list("codename", flat=True)) - {right.role}
+        rest = known.intersection(granted.values_list("codename", flat=True)) - {right.role}
         set_portal_permissions(right.account, permissions=rest, by=by)

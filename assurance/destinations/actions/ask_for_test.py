@@ -5,7 +5,7 @@ from typing import Any
 from django.db import transaction
 from django.utils import timezone
 
-from assurance.destinations.actions.holding import held
+from assurance.destinations.actions.locking import lock_destination
 from assurance.destinations.rule import ensure_may_stream
 from audit.audit_events import StreamEvent
 from audit.record import record
@@ -21,7 +21,7 @@ def ask_for_test(pk: int, *, by: Any) -> Destination:
         StreamingNotAllowed: the account does not administer the portal.
         StreamingWrongMoment: a test record waits already, or the destination is gone.
     """
-    destination = held(pk)
+    destination = lock_destination(pk)
     ensure_may_stream(by)
     if destination.test_asked_at is not None:
         raise StreamingWrongMoment(

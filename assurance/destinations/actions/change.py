@@ -4,7 +4,7 @@ from typing import Any
 
 from django.db import transaction
 
-from assurance.destinations.actions.holding import held
+from assurance.destinations.actions.locking import lock_destination
 from assurance.destinations.actions.naming import facts_of, refuse_taken
 from assurance.destinations.rule import ensure_may_stream
 from audit.audit_events import StreamEvent
@@ -22,7 +22,7 @@ def change_destination(pk: int, changes: dict[str, Any], *, by: Any) -> Destinat
         StreamingRefused: the set-up would make no sense, or its name is taken.
         StreamingWrongMoment: the destination is gone.
     """
-    destination = held(pk)
+    destination = lock_destination(pk)
     ensure_may_stream(by)
     before = Wanted.of(destination)
     after = before.with_changes(changes).checked()

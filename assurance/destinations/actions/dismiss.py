@@ -6,7 +6,7 @@ from typing import Any
 from django.db import transaction
 from django.utils import timezone
 
-from assurance.destinations.actions.holding import held
+from assurance.destinations.actions.locking import lock_destination
 from assurance.destinations.actions.pause import LONGEST_REASON
 from assurance.destinations.actions.send_again import MOST_NAMED
 from assurance.destinations.rule import ensure_may_stream
@@ -34,7 +34,7 @@ def dismiss_letters(pk: int, *, indexes: Collection[int] | None = None, why: str
         StreamingWrongMoment: one of them is no dead letter or waits to be sent again, or the destination
             is gone.
     """
-    destination = held(pk)
+    destination = lock_destination(pk)
     ensure_may_stream(by)
     reason = why.strip()
     if not 0 < len(reason) <= LONGEST_REASON:

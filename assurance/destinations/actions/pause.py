@@ -4,7 +4,7 @@ from typing import Any
 
 from django.db import transaction
 
-from assurance.destinations.actions.holding import held
+from assurance.destinations.actions.locking import lock_destination
 from assurance.destinations.rule import ensure_may_stream
 from audit.audit_events import StreamEvent
 from audit.record import record
@@ -23,7 +23,7 @@ def pause_destination(pk: int, *, why: str, by: Any) -> Destination:
         StreamingRefused: there is no reason.
         StreamingWrongMoment: it is paused already, or gone.
     """
-    destination = held(pk)
+    destination = lock_destination(pk)
     ensure_may_stream(by)
     reason = why.strip()
     if not 0 < len(reason) <= LONGEST_REASON:

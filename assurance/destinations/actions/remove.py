@@ -4,7 +4,7 @@ from typing import Any
 
 from django.db import transaction
 
-from assurance.destinations.actions.holding import held
+from assurance.destinations.actions.locking import lock_destination
 from assurance.destinations.actions.naming import facts_of
 from assurance.destinations.rule import ensure_may_stream
 from audit.audit_events import StreamEvent
@@ -19,7 +19,7 @@ def remove_destination(pk: int, *, by: Any) -> None:
         StreamingNotAllowed: the account does not administer the portal.
         StreamingWrongMoment: it is gone already.
     """
-    destination = held(pk)
+    destination = lock_destination(pk)
     ensure_may_stream(by)
     record(
         StreamEvent.REMOVED,

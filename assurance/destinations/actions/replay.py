@@ -4,7 +4,7 @@ from typing import Any
 
 from django.db import transaction
 
-from assurance.destinations.actions.holding import held
+from assurance.destinations.actions.locking import lock_destination
 from assurance.destinations.rule import ensure_may_stream
 from audit.audit_events import StreamEvent
 from audit.record import record
@@ -29,7 +29,7 @@ def replay_destination(pk: int, *, from_index: int, by: Any) -> Destination:
         StreamingRefused: the destination has not come beyond that entry; to leave entries out is no replay.
         StreamingWrongMoment: it has not begun the present log, or is gone.
     """
-    destination = held(pk)
+    destination = lock_destination(pk)
     ensure_may_stream(by)
     origin, _ = present_log()
     if destination.origin != origin:

@@ -4,7 +4,7 @@ from typing import Any
 
 from django.db import transaction
 
-from assurance.destinations.actions.holding import held
+from assurance.destinations.actions.locking import lock_destination
 from assurance.destinations.rule import ensure_may_stream
 from audit.audit_events import StreamEvent
 from audit.record import record
@@ -20,7 +20,7 @@ def resume_destination(pk: int, *, by: Any) -> Destination:
         StreamingNotAllowed: the account does not administer the portal.
         StreamingWrongMoment: it is not paused, or gone.
     """
-    destination = held(pk)
+    destination = lock_destination(pk)
     ensure_may_stream(by)
     if not destination.is_paused:
         raise StreamingWrongMoment(f"The {destination} is not paused.")

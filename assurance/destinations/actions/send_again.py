@@ -6,7 +6,7 @@ from typing import Any
 from django.db import transaction
 from django.utils import timezone
 
-from assurance.destinations.actions.holding import held
+from assurance.destinations.actions.locking import lock_destination
 from assurance.destinations.rule import ensure_may_stream
 from audit.audit_events import StreamEvent
 from audit.record import record
@@ -31,7 +31,7 @@ def send_again(pk: int, *, indexes: Collection[int] | None = None, by: Any) -> i
         StreamingNotAllowed: it does not.
         StreamingWrongMoment: none of them waits for it, or the destination is gone.
     """
-    destination = held(pk)
+    destination = lock_destination(pk)
     ensure_may_stream(by)
     letters = destination.dead_letters.open().filter(again_at=None)
     if indexes is not None:

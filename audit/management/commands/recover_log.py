@@ -17,7 +17,7 @@ from audit.recovery.reopen import reopen
 from audit.signer.__main__ import configured
 from audit.signer.errors import NotSigned
 from audit.signer.signing import Signer
-from audit.signer.state import held
+from audit.signer.state import locked_state
 from audit.the_log import the_watcher
 
 
@@ -51,7 +51,7 @@ class Command(BaseCommand):
         """
         try:
             signer = configured()
-            with held(signer.state_file), coming_from(Origin("command")):
+            with locked_state(signer.state_file), coming_from(Origin("command")):
                 self._recover(signer, options)
         except (NotSet, CannotRecover, NotSigned) as error:
             raise CommandError(str(error)) from error

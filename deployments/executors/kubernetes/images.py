@@ -175,12 +175,12 @@ class ImagePlacement:
 
     def _compare_what_it_was_told(self, cluster: ServingCluster) -> int:
         """Between its runs a CronJob has no pods: what the next one takes is compared."""
-        told = cluster.current(self.workload).images
+        specified = cluster.current(self.workload).images
         for container, image in self.images.items():
-            if told.get(container) != image:
+            if specified.get(container) != image:
                 raise DefiniteNo(
-                    f"{self.workload} was told to run {told.get(container)} in its container {container}, "
-                    f"but {image} was approved."
+                    f"{self.workload} was told to run {specified.get(container)} in its container "
+                    f"{container}, but {image} was approved."
                 )
         return 0
 

@@ -46,7 +46,7 @@ def call(work: Work) -> None:
         "webhook-timestamp": timestamp,
         "webhook-signature": signature(secret_of(target), message_id, timestamp, body),
     }
-    with work.held() as row:  # before the call, since the report may come before the call returns
+    with work.leased() as row:  # before the call, since the report may come before the call returns
         row.callback_digest = digest_of_token(token)
         row.save(update_fields=["callback_digest"])
     try:

@@ -6,7 +6,7 @@ from typing import Final
 
 from deployments.findings.kind import FindingKind, Found
 from deployments.findings.situation import Bound, Situation
-from deployments.observation.seen import Told
+from deployments.observation.seen import SpecifiedImage
 from deployments.running import Running
 
 
@@ -23,25 +23,28 @@ class ChangedByHand(FindingKind):
     def look(self, situation: Situation) -> Iterator[Found]:
         """Compare what each workload was told with what was approved for it."""
         for each in situation.bound:
-            told, approved = each.told, each.approved
-            if told is None or approved is None or not told.by:
+            specified, approved = each.specified, each.approved
+            if specified is None or approved is None or not specified.by:
                 continue
-            is_approved = told.digest == approved.digest or _leads_to(each, told, approved)
-            if told.container and is_approved:
+            is_approved = specified.digest == approved.digest or _leads_to(
+                each, specified, approved
+            )
+            if specified.container and is_approved:
                 continue
-            when = f" at {told.at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}" if told.at else ""
+            when = f" at {specified.at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}" if specified.at else ""
             yield Found(
                 each.place,
-                f"{told.by} set {each.place} to {told.image}{when}. Approved there is {each.wanted}.",
-                {"by": told.by, "image": told.image, "approved": approved.digest},
+                f"{specified.by} set {each.place} to {specified.image}{when}. "
+                f"Approved there is {each.wanted}.",
+                {"by": specified.by, "image": specified.image, "approved": approved.digest},
                 artifact=approved.artifact,
             )
 
 
-def _leads_to(place: Bound, told: Told, approved: Running) -> bool:
+def _leads_to(place: Bound, specified: SpecifiedImage, approved: Running) -> bool:
     """Return whether it was told a tag, and all pods follow it and run the approved digest."""
     ran = {(each.image, each.digest) for each in place.images}
-    return ran == {(told.image, approved.digest)}
+    return ran == {(specified.image, approved.digest)}
 
 
 KIND: Final = ChangedByHand()

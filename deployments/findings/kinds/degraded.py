@@ -26,14 +26,14 @@ class Degraded(FindingKind):
 
     def look(self, situation: Situation) -> Iterator[Found]:
         """Tell each bound workload once, with the reason of one of its pods."""
-        told: set[str] = set()
+        reported: set[str] = set()
         for each in situation.bound:
             workload = each.workload
             if workload is None or not workload.is_short or workload.is_stopped:
                 continue
             place = place_of(workload.kind, workload.name)
-            if place not in told:
-                told.add(place)
+            if place not in reported:
+                reported.add(place)
                 why = each.trouble or "The cluster does not say why."
                 yield Found(place, f"Fewer pods of {place} are ready than there should be. {why}")
 

@@ -36,12 +36,12 @@ class Unbound(FindingKind):
             whole = place_of(image.workload_kind, image.workload)
             places[image.place if is_beside else whole].append(image)
         for place, images in places.items():
-            told = sorted({image.image for image in images})
+            references = sorted({image.image for image in images})
             yield Found(
                 place,
-                f"{place} runs {', '.join(told)[:500]}, and no artifact is bound there: nobody is asked "
-                "about what it runs.",
-                {"images": told},
+                f"{place} runs {', '.join(references)[:500]}, and no artifact is bound there: nobody is "
+                "asked about what it runs.",
+                {"images": references},
             )
 
 

@@ -57,10 +57,10 @@ def availability(conditions: list[Object], *, available: bool) -> None:
 
 def replica_failure(conditions: list[Object], new: Object | None) -> None:
     """Take over why the newest ReplicaSet cannot create its pods."""
-    told = find((new or {}).get("status", {}).get("conditions") or [], "ReplicaFailure")
+    failure = find((new or {}).get("status", {}).get("conditions") or [], "ReplicaFailure")
     conditions[:] = [each for each in conditions if each["type"] != "ReplicaFailure"]
-    if told is not None:
-        conditions.append(dict(told))
+    if failure is not None:
+        conditions.append(dict(failure))
 
 
 def progress(conditions: list[Object], before: Object, deployment: Object, counts: Object) -> None:

@@ -16,7 +16,7 @@ STORAGE_INITIALIZER = "storage-initializer"
 
 
 @dataclass(frozen=True)
-class Told:
+class PodEvent:
     """An event to emit."""
 
     reason: str
@@ -30,7 +30,7 @@ class Next:
 
     status: Object
     wait: float | None = None
-    events: list[Told] = field(default_factory=list)
+    events: list[PodEvent] = field(default_factory=list)
 
 
 def creating(container: Object) -> Object:
@@ -64,8 +64,8 @@ def next_step(
             f'Failed to apply default image tag "{image.reference}": '
             f'couldn\'t parse image name "{image.reference}": invalid reference format'
         )
-        told = [Told("InspectFailed", message, warning=True)]
-        return Next(_waiting(was, "InvalidImageName", message), cluster.pace.back_off * 4, told)
+        events = [PodEvent("InspectFailed", message, warning=True)]
+        return Next(_waiting(was, "InvalidImageName", message), cluster.pace.back_off * 4, events)
     fault = _fault_of(cluster, container, image)
     kind = fault.kind if fault is not None else ""
     attempt = attempts.get(container["name"], 0)
@@ -77,8 +77,8 @@ def next_step(
     if kind == "never_ready":
         running = _running(was, image, image.digest, ready=False)
         message = "Readiness probe failed: HTTP probe failed with statuscode: 503"
-        told = [Told("Unhealthy", message, warning=True)]
-        return Next(running, cluster.pace.back_off, told)
+        events = [PodEvent("Unhealthy", message, warning=True)]
+        return Next(running, cluster.pace.back_off, events)
     # A node reports the first of all names that an image has there, whichever it was pulled by.
     digest = images.another_digest(image.digest) if kind == "other_name" else image.digest
     status = _completed(was, image) if init else _running(was, image, digest, ready=True)
@@ -113,19 +113,19 @@ def _not_pulled(cluster: Cluster, was: Object, image: Image, fault: Fault, attem
         f'"{image.reference}": {image.reference}: not found'
     )
     if attempt % 2 == 0:
-        told = [
-            Told("Pulling", f'Pulling image "{image.reference}"'),
-            Told("Failed", f'Failed to pull image "{image.reference}": {cause}', warning=True),
-            Told("Failed", "Error: ErrImagePull", warning=True),
+        events = [
+            PodEvent("Pulling", f'Pulling image "{image.reference}"'),
+            PodEvent("Failed", f'Failed to pull image "{image.reference}": {cause}', warning=True),
+            PodEvent("Failed", "Error: ErrImagePull", warning=True),
         ]
-        return Next(_waiting(was, "ErrImagePull", cause), cluster.pace.start, told)
+        return Next(_waiting(was, "ErrImagePull", cause), cluster.pace.start, events)
     message = f'Back-off pulling image "{image.reference}"'
-    told = [
-        Told("BackOff", message),
-        Told("Failed", "Error: ImagePullBackOff", warning=True),
+    events = [
+        PodEvent("BackOff", message),
+        PodEvent("Failed", "Error: ImagePullBackOff", warning=True),
     ]
     waiting = _waiting(was, "ImagePullBackOff", f"{message}: ErrImagePull: {cause}")
-    return Next(waiting, _back_off(cluster, attempt // 2), told)
+    return Next(waiting, _back_off(cluster, attempt // 2), events)
 
 
 def _crashing(cluster: Cluster, was: Object, image: Image, fault: Fault) -> Next:
@@ -166,8 +166,8 @@ def _ended(cluster: Cluster, was: Object, fault: Fault) -> Next:
     status = _waiting(was, "CrashLoopBackOff", message)
     status["lastState"] = {"terminated": ended}
     status["restartCount"] = was["restartCount"] + 1
-    told = Told("BackOff", f"Back-off restarting failed container {was['name']}", warning=True)
-    return Next(status, wait, [told])
+    event = PodEvent("BackOff", f"Back-off restarting failed container {was['name']}", warning=True)
+    return Next(status, wait, [event])
 
 
 def _running(was: Object, image: Image, digest: str, *, ready: bool) -> Object:
@@ -194,9 +194,9 @@ def stopped(was: Object) -> Object:
     return {**was, "ready": False, "started": False, "state": {"terminated": ended}}
 
 
-def _started(name: str, image: Image) -> list[Told]:
+def _started(name: str, image: Image) -> list[PodEvent]:
     return [
-        Told("Pulled", f'Container image "{image.reference}" already present on machine'),
-        Told("Created", f"Created container: {name}"),
-        Told("Started", f"Started container {name}"),
+        PodEvent("Pulled", f'Container image "{image.reference}" already present on machine'),
+        PodEvent("Created", f"Created container: {name}"),
+        PodEvent("Started", f"Started container {name}"),
     ]

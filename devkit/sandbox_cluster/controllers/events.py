@@ -41,10 +41,10 @@ def written(
     metadata = about["metadata"]
     namespace = metadata.get("namespace") or "default"
     present = now()
-    told = f"{metadata['uid']} {source} {reason} {message}".encode()
+    identity = f"{metadata['uid']} {source} {reason} {message}".encode()
     return {
         "metadata": {
-            "name": f"{metadata['name']}.{hashlib.sha256(told).hexdigest()[:16]}",
+            "name": f"{metadata['name']}.{hashlib.sha256(identity).hexdigest()[:16]}",
             "namespace": namespace,
         },
         "involvedObject": {

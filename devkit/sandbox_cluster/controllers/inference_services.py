@@ -55,10 +55,10 @@ def _write(cluster: Cluster, service: Object, status: Object) -> None:
 
 def _tell(cluster: Cluster, service: Object, message: str) -> None:
     """Say it once: the controller is run again whenever the cluster looks at everything."""
-    told = cluster.store.all(EVENT, service["metadata"]["namespace"])
+    recorded = cluster.store.all(EVENT, service["metadata"]["namespace"])
     uid = service["metadata"]["uid"]
     if not any(
-        each["involvedObject"]["uid"] == uid and each["message"] == message for each in told
+        each["involvedObject"]["uid"] == uid and each["message"] == message for each in recorded
     ):
         store = cluster.store
         events.emit(

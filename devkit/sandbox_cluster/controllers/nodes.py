@@ -85,8 +85,8 @@ class Node:
         """Write down what became of its containers, and when to look again."""
         report = pods.looked_after(self._cluster, pod, life.attempts)
         store = self._cluster.store
-        for told in report.events:
-            events.emit(store, POD, pod, told.reason, told.message, warning=told.warning)
+        for event in report.events:
+            events.emit(store, POD, pod, event.reason, event.message, warning=event.warning)
         life.due = None if report.wait is None else self._cluster.clock() + report.wait
         writing.update_status(store, POD, pod, report.status, writing.NODE)
 

@@ -10,7 +10,7 @@ from typing import Any
 from devkit.sandbox_cluster import images
 from devkit.sandbox_cluster.cluster import Cluster
 from devkit.sandbox_cluster.controllers import containers
-from devkit.sandbox_cluster.controllers.containers import Told
+from devkit.sandbox_cluster.controllers.containers import PodEvent
 from devkit.sandbox_cluster.objects import clone
 from devkit.sandbox_cluster.store import now
 
@@ -26,7 +26,7 @@ class Report:
 
     status: Object
     wait: float | None = None
-    events: list[Told] = field(default_factory=list)
+    events: list[PodEvent] = field(default_factory=list)
 
 
 def taken(pod: Object, host: str) -> Object:

@@ -103,20 +103,20 @@ def create_pod(
     why = admission.refusal(cluster.store, metadata["namespace"], body["spec"])
     if why:
         message = f'pods "{name}" is forbidden: {why}'
-        told = f"Error creating: {message}"
+        sentence = f"Error creating: {message}"
         events.emit(
             cluster.store,
             resource,
             owner,
             "FailedCreate",
-            told,
+            sentence,
             source=source,
             warning=True,
         )
         return message
     writing.create(cluster.store, POD, body, writing.CONTROLLER)
-    told = f"Created pod: {name}"
-    events.emit(cluster.store, resource, owner, "SuccessfulCreate", told, source=source)
+    sentence = f"Created pod: {name}"
+    events.emit(cluster.store, resource, owner, "SuccessfulCreate", sentence, source=source)
     return ""
 
 

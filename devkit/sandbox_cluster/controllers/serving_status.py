@@ -148,7 +148,7 @@ def unserved(service: Object, problem: Unserved) -> Object:
             **(status.get("modelStatus") or {}),
             "transitionStatus": "InvalidSpec",
             "states": {**states, "targetModelState": "FailedToLoad"},
-            "lastFailureInfo": {"reason": problem.reason, "message": problem.told},
+            "lastFailureInfo": {"reason": problem.reason, "message": problem.failure_message},
         }
     at_first = dict.fromkeys(("IngressReady", "PredictorReady", "Ready"), ("Unknown", "", ""))
     status["conditions"] = _conditions(service, at_first | _known(service))

@@ -15,7 +15,7 @@ from integrations.ci_identity.audit_events import CiIdentityEvent
 from integrations.ci_identity.errors import IdentityNotTrusted, IdentityUsed
 from integrations.ci_identity.issuers.port import Claims
 from integrations.ci_identity.models import Trust, UsedToken
-from integrations.ci_identity.verifying import LEEWAY, digest_of, told_of, verified
+from integrations.ci_identity.verifying import LEEWAY, digest_of, run_in_words, verified
 
 LIFETIME: Final = timedelta(minutes=15)
 _SWEPT: Final = 100
@@ -80,7 +80,7 @@ def _use(token: str, claims: Claims, key: str, trust: Trust) -> None:
         subject=trust,
         by=trust.account.user,
         account=trust.account.user.username,
-        job=told_of(trust, claims),
+        job=run_in_words(trust, claims),
     )
 
 

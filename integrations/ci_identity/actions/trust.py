@@ -94,24 +94,24 @@ def _store(row: Trust, *, by: User) -> Trust:
 
 def _checked(kind: Issuer, claims: Mapping[str, Any]) -> dict[str, str]:
     """Return the claims as texts, when they name who cannot be somebody else tomorrow."""
-    told = {
+    facts = {
         str(name): check_text(str(name), value, longest=500).strip()
         for name, value in claims.items()
     }
-    told = {name: value for name, value in told.items() if value}
+    facts = {name: value for name, value in facts.items() if value}
     for name, form in kind.identity.items():
-        if name not in told:
+        if name not in facts:
             raise InvalidInput.of(
                 f"claims.{name}",
                 f"{kind.title} has to be trusted by {' and '.join(kind.identity)}; {name} is missing.",
             )
-        if not form.fullmatch(told[name]):
+        if not form.fullmatch(facts[name]):
             raise InvalidInput.of(
-                f"claims.{name}", f"{told[name]!r:.80} is no {name} of {kind.title}. {kind.where}"
+                f"claims.{name}", f"{facts[name]!r:.80} is no {name} of {kind.title}. {kind.where}"
             )
-    for name, value in told.items():
+    for name, value in facts.items():
         _check_further(kind, name, value)
-    return told
+    return facts
 
 
 def _check_further(kind: Issuer, name: str, value: str) -> None:

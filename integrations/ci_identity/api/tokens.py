@@ -80,12 +80,12 @@ class JobTokensView(Endpoint):
         fields = self.body(IdentityTokenSerializer)
         key = request.headers.get("Idempotency-Key", "")
         token, plain = exchange(fields["token"], key=key, project=fields.get("project", ""))
-        told = {
+        answer = {
             "token": plain,
             "expires_at": token.expires_at,
             "service_account": token.user.username,
         }
-        response = Response(told, status=201)
+        response = Response(answer, status=201)
         response["Cache-Control"] = "no-store"
-        response.kept_instead = told | {"token": None}  # type: ignore[attr-defined]  # read by the idempotency middleware
+        response.kept_instead = answer | {"token": None}  # type: ignore[attr-defined]  # read by the idempotency middleware
         return response

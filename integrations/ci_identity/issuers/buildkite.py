@@ -19,5 +19,5 @@ class Buildkite(Issuer):
     identity = {"organization_id": UUID, "pipeline_id": UUID}
     further = ("build_branch", "build_tag", "build_source", "cluster_id", "runner_environment")
     example = "build_branch=main"
-    told = ("pipeline_slug", "build_branch", "build_commit", "build_number")
+    logged_claims = ("pipeline_slug", "build_branch", "build_commit", "build_number")
     where = "In a job they are $BUILDKITE_ORGANIZATION_ID and $BUILDKITE_PIPELINE_ID."

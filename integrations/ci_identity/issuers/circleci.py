@@ -28,7 +28,12 @@ class CircleCI(Issuer):
     further = (f"{_OURS}vcs-ref", f"{_OURS}pipeline-definition-id")
     example = "oidc.circleci.com/vcs-ref=refs/heads/main"
     refs = frozenset({f"{_OURS}vcs-ref"})
-    told = (f"{_OURS}vcs-origin", f"{_OURS}vcs-ref", f"{_OURS}workflow-id", f"{_OURS}job-id")
+    logged_claims = (
+        f"{_OURS}vcs-origin",
+        f"{_OURS}vcs-ref",
+        f"{_OURS}workflow-id",
+        f"{_OURS}job-id",
+    )
     where = (
         "The ids stand in the settings of the organisation and the project; the origin is "
         "github.com/acme/payments."

@@ -27,7 +27,7 @@ class GitHub(Issuer):
     )  # fmt: skip
     example = "environment=production"
     refs = frozenset({"ref"})
-    told = ("repository", "ref", "sha", "run_id", "run_attempt")
+    logged_claims = ("repository", "ref", "sha", "run_id", "run_attempt")
     where = (
         "gh api repos/OWNER/NAME --jq '.id, .owner.id' prints them; in a job they are "
         "$GITHUB_REPOSITORY_ID and $GITHUB_REPOSITORY_OWNER_ID."

@@ -25,7 +25,7 @@ class GitLab(Issuer):
     )  # fmt: skip
     example = "ref_protected=true"
     refs = frozenset({"ref_path"})
-    told = ("project_path", "ref_path", "sha", "pipeline_id", "job_id")
+    logged_claims = ("project_path", "ref_path", "sha", "pipeline_id", "job_id")
     where = "In a job they are $CI_PROJECT_ID and $CI_PROJECT_NAMESPACE_ID."
 
     def refusal(self, claims: Claims, wanted: Mapping[str, str]) -> str:

@@ -18,7 +18,7 @@ class Jenkins(Issuer):
     like = "https://jenkins.example.com/oidc/job/payments"
     address = re.compile(r"https?://[^/]+(/[^?#]*)?/oidc(/job/[^?#]*)?")
     identity = {"sub": re.compile(r"https?://[^\s*]+/job/[^\s*]+/")}
-    told = ("sub", "build_number")
+    logged_claims = ("sub", "build_number")
     where = (
         "The job's own address, $JOB_URL. The issuer stands at the credential, best in the "
         "team's own folder."

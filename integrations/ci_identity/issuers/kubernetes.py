@@ -26,7 +26,7 @@ class Kubernetes(Issuer):
         "kubernetes.io/serviceaccount/uid": UUID,
     }
     algorithms = ("RS256", "ES256")
-    told = ("sub", "kubernetes.io/pod/name")
+    logged_claims = ("sub", "kubernetes.io/pod/name")
     where = "kubectl get serviceaccount NAME -o jsonpath='{.metadata.uid}' tells the uid."
 
     def said(self, claims: Claims, name: str) -> str | None:

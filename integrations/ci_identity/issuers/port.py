@@ -27,7 +27,7 @@ class Issuer:
         refs: those of them that may be ``refs/tags/*``.
         algorithms: how tokens are signed; never taken from the token.
         audience: where the CI does not let a job choose it; else it is this portal's own address.
-        told: claims that are kept in the log: which run it was.
+        logged_claims: claims that are kept in the log: which run it was.
         where: how one finds the identity.
     """
 
@@ -42,7 +42,7 @@ class Issuer:
     refs: ClassVar[frozenset[str]] = frozenset()
     algorithms: ClassVar[tuple[str, ...]] = ("RS256",)
     audience: ClassVar[str] = ""
-    told: ClassVar[tuple[str, ...]] = ("sub",)
+    logged_claims: ClassVar[tuple[str, ...]] = ("sub",)
     where: ClassVar[str]
 
     def said(self, claims: Claims, name: str) -> str | None:

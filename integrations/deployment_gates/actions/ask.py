@@ -12,7 +12,7 @@ from catalog.permissions import Permission, require
 from integrations.deployment_gates.actions.take_question import take_question
 from integrations.deployment_gates.audit_events import GateEvent
 from integrations.deployment_gates.keeping import keep, settled, text_of
-from integrations.deployment_gates.matching import MAY_RUN, Standing
+from integrations.deployment_gates.matching import MAY_RUN, Match
 from integrations.deployment_gates.models import GateConnection, GateRequest, GateState
 from integrations.deployment_gates.naming import number_in
 from integrations.deployment_gates.registry import known_systems
@@ -123,5 +123,5 @@ def _once_more(asked: GateRequest) -> Answer:
     return Answer("rejected", text, number)
 
 
-def _number(standing: Standing) -> int | None:
+def _number(standing: Match) -> int | None:
     return standing.request.number if standing.request else None

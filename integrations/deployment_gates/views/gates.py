@@ -47,7 +47,7 @@ class GatesPage(FormPage, ProjectPage):
             "calls_url": calls,
             "shown": shown,
             "questions": [(each, systems[each.connection.system].title) for each in shown.rows],
-            "may_manage": self.held.may(Permission.MANAGE_PROJECT),
+            "may_manage": self.permissions.may(Permission.MANAGE_PROJECT),
         }
 
     def act(self, fields: dict[str, Any]) -> str:

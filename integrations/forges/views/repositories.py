@@ -30,7 +30,7 @@ class RepositoriesPage(FormPage, ProjectPage):
             **super().context(),
             "repositories": [(each, known[each.forge].title) for each in standing],
             "is_asking": any(not each.looked_at and not each.trouble for each in standing),
-            "may_manage": self.held.may(Permission.MANAGE_PROJECT),
+            "may_manage": self.permissions.may(Permission.MANAGE_PROJECT),
         }
 
     def act(self, fields: dict[str, Any]) -> str:

@@ -9,7 +9,7 @@ from audit.record import record
 from catalog.models import User
 from integrations.notifications.audit_events import NotificationEvent
 from integrations.notifications.ending import place_of
-from integrations.notifications.holding import held
+from integrations.notifications.locking import lock_subscription
 from integrations.notifications.models import Delivery
 from integrations.notifications.sending import TEST
 
@@ -23,7 +23,7 @@ def ask_for_test(pk: int, *, by: User) -> Delivery:
         NotPermitted: ``by`` may not decide that.
         WrongMoment: the subscription has ended.
     """
-    subscription = held(pk, by=by)
+    subscription = lock_subscription(pk, by=by)
     delivery = Delivery.objects.create(
         subscription=subscription,
         message_id=f"{uuid4()}.{TEST}",

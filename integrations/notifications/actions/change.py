@@ -9,7 +9,7 @@ from catalog.errors import InvalidInput
 from catalog.models import User
 from integrations.notifications.audit_events import NotificationEvent
 from integrations.notifications.ending import place_of
-from integrations.notifications.holding import held
+from integrations.notifications.locking import lock_subscription
 from integrations.notifications.models import Subscription
 from integrations.notifications.permissions import require_to_tell
 from integrations.notifications.wanted import check, in_words
@@ -27,7 +27,7 @@ def change_subscription(pk: int, changes: dict[str, Any], *, by: User) -> Subscr
         InvalidInput: a field does not fit, or cannot be changed.
         WrongMoment: it has ended.
     """
-    subscription = held(pk, by=by)
+    subscription = lock_subscription(pk, by=by)
     if unknown := changes.keys() - set(CHANGEABLE):
         raise InvalidInput.of(
             min(unknown), f"Only {', '.join(CHANGEABLE)} can be changed; make another one."

@@ -5,7 +5,7 @@ from django.db import transaction
 from catalog.errors import InvalidInput
 from catalog.models import User
 from integrations.notifications.ending import end
-from integrations.notifications.holding import held
+from integrations.notifications.locking import lock_subscription
 from integrations.notifications.models import Subscription
 
 
@@ -19,7 +19,7 @@ def end_subscription(pk: int, *, by: User) -> Subscription:
         InvalidInput: it is a person's own, which can be empty but not ended.
         WrongMoment: it has ended already.
     """
-    subscription = held(pk, by=by)
+    subscription = lock_subscription(pk, by=by)
     if subscription.only_mine:
         raise InvalidInput("Choose no events instead: an emergency reaches you all the same.")
     end(subscription, why="Somebody ended it.", by=by)

@@ -8,7 +8,7 @@ from catalog.errors import NotFound, WrongMoment
 from catalog.models import User
 from integrations.notifications.audit_events import NotificationEvent
 from integrations.notifications.ending import place_of
-from integrations.notifications.holding import held
+from integrations.notifications.locking import lock_subscription
 from integrations.notifications.models import Delivery, DeliveryState
 
 
@@ -24,7 +24,7 @@ def send_again(pk: int, *, by: User) -> Delivery:
     found = Delivery.objects.filter(pk=pk).values_list("subscription", flat=True).first()
     if found is None:
         raise NotFound("There is no such delivery that you may see.")
-    subscription = held(found, by=by)
+    subscription = lock_subscription(found, by=by)
     delivery = Delivery.objects.select_for_update().get(pk=pk)
     if delivery.state == DeliveryState.WAITING and delivery.tries == 0:
         raise WrongMoment("It waits to be sent for the first time.")

@@ -23,9 +23,9 @@ class Approved(AboutRequest):
 
     def sentence(self, occasion: Occasion, request: ChangeRequest) -> str:
         """Say when it begins."""
-        held = [str(reason) for reason in request.held_by]
+        reasons = [str(reason) for reason in request.held_by]
         return " ".join(
-            ["Every approval rule is met.", *(held or ["It begins as soon as it may."])]
+            ["Every approval rule is met.", *(reasons or ["It begins as soon as it may."])]
         )
 
 

@@ -34,23 +34,23 @@ class WeightsAndBiases(Source):
 
     def read(self, body: Body, mapping: Mapping[str, str]) -> Sequence[Heard]:
         """Return the one thing that happened."""
-        told = texts(body)
-        if not (told.get("event") and told.get("project")):
+        members = texts(body)
+        if not (members.get("event") and members.get("project")):
             raise SignalRefused("The payload is another one than this source asks for.")
         labels = texts(body.get("labels"))
-        if any("${" in each for each in (*told.values(), *labels.values())):
+        if any("${" in each for each in (*members.values(), *labels.values())):
             raise SignalRefused(
                 "A variable of the payload was not filled in: compare its spelling."
             )
-        about = told.get("artifact") or told["project"]
-        title = told.get("title") or f"{told['event']}: {about}"
+        about = members.get("artifact") or members["project"]
+        title = members.get("title") or f"{members['event']}: {about}"
         return [
             Heard(
-                key=f"{told['event']}/{about}/{title}",
+                key=f"{members['event']}/{about}/{title}",
                 is_open=True,
                 title=title,
-                severity=severity_of(told.get("severity")),
-                link=told.get("link", ""),
+                severity=severity_of(members.get("severity")),
+                link=members.get("link", ""),
                 labels={name: value for name, value in labels.items() if value},
             )
         ]

@@ -15,7 +15,7 @@ from deployments.executors.fields import PLAIN_TEXT
 from deployments.executors.registry import executor_of
 from deployments.models import Cluster, TargetAnswer
 from portal.set_up.situation import Situation
-from portal.set_up.step import Standing, Step
+from portal.set_up.step import Progress, Step
 
 BY_HAND: Final = "manual"
 _TIERS: Final = {
@@ -67,10 +67,10 @@ class Environments(Step):
     lead = "The places a release is put, one after the other."
     submit_label = "Set them up"
 
-    def standing(self, here: Situation) -> Standing:
+    def standing(self, here: Situation) -> Progress:
         """Done when the portal can work in each."""
         if not here.environments:
-            return Standing()
+            return Progress()
         says, is_ready, waits = [], True, False
         for each in here.environments:
             target = getattr(each, "target", None)
@@ -86,7 +86,7 @@ class Environments(Step):
             else:
                 served = f"is served {executor_of(target).adverb}."
                 says.append(f"{name}: {test.sentence if test else served}")
-        return Standing(is_ready, says, waits=waits)
+        return Progress(is_ready, says, waits=waits)
 
     def form(self, here: Situation, data: Any = None) -> forms.Form:
         """All of it has a usual value."""

@@ -12,7 +12,7 @@ from catalog.forms.people import PersonChoice
 from catalog.models import Membership, Role, User, UserKind
 from catalog.permissions import Permission
 from portal.set_up.situation import Situation
-from portal.set_up.step import Standing, Step
+from portal.set_up.step import Progress, Step
 from releases.policy_document import ApprovalRule
 from releases.policy_document.in_words import who_signs
 from releases.quorum import Rule, could_ever_be_met
@@ -45,12 +45,12 @@ class People(Step):
     submit_label = "Give them their roles"
     needs = Permission.MANAGE_MEMBERS
 
-    def standing(self, here: Situation) -> Standing:
+    def standing(self, here: Situation) -> Progress:
         """Done when these people could meet every rule."""
         if not here.policies:
-            return Standing()
+            return Progress()
         if not any(here.rules):
-            return Standing(is_done=True, says=["These policies ask nobody to sign."])
+            return Progress(is_done=True, says=["These policies ask nobody to sign."])
         possible = (
             could_ever_be_met(
                 [Rule(each.name, each.required, _holders(each, here)) for each in rules]
@@ -59,11 +59,11 @@ class People(Step):
         )
         says = list(dict.fromkeys(each.sentence for each in possible if not each))
         if not says:
-            return Standing(is_done=True, says=["Somebody can sign for every function."])
+            return Progress(is_done=True, says=["Somebody can sign for every function."])
         members = reverse("catalog:project-members", args=[here.project.slug])
         # Where each function has its people, but they are the same ones, only somebody who looks can tell.
         links = [] if missing(here) else [(members, "Give somebody else a role")]
-        return Standing(says=says, links=links)
+        return Progress(says=says, links=links)
 
     def form(self, here: Situation, data: Any = None) -> forms.Form | None:
         """Offer whoever holds the function elsewhere."""
@@ -76,8 +76,8 @@ class People(Step):
             person = User.objects.filter(kind=UserKind.PERSON, username=fields[field]).first()
             if person is None:
                 raise InvalidInput.of(field, "There is no person of that user name.")
-            held = Membership.objects.live().filter(user=person, role__slug__in=rule.roles)
-            slug = held.values_list("role__slug", flat=True).first() or rule.roles[0]
+            memberships = Membership.objects.live().filter(user=person, role__slug__in=rule.roles)
+            slug = memberships.values_list("role__slug", flat=True).first() or rule.roles[0]
             role = Role.objects.get(slug=slug)
             if person.pk not in here.people[slug]:
                 give_membership(here.project, role=role, user=person, by=here.caller)

@@ -14,7 +14,7 @@ from catalog.models import Role, ServiceAccount, TokenScope
 from catalog.permissions import Permission
 from integrations.ci_identity.pipelines import STORED, first_pipeline
 from portal.set_up.situation import Situation
-from portal.set_up.step import Shown, Standing, Step
+from portal.set_up.step import Progress, Shown, Step
 
 _ROLE: Final = "ci"
 _VALID: Final = timedelta(days=90)
@@ -42,16 +42,16 @@ class Pipeline(Step):
     again_label = "Another token"
     needs = Permission.MANAGE_SERVICE_ACCOUNTS
 
-    def standing(self, here: Situation) -> Standing:
+    def standing(self, here: Situation) -> Progress:
         """Done when it has sent something."""
         machines = list(ServiceAccount.objects.filter(project=here.project).select_related("user"))
         if here.project.artifacts.exists():
-            return Standing(is_done=True, says=["Something has been built."])
+            return Progress(is_done=True, says=["Something has been built."])
         if not machines:
-            return Standing()
+            return Progress()
         name = machines[0].user.username
         page = reverse("catalog:service-account", args=[name])
-        return Standing(
+        return Progress(
             says=[f"{name} has not sent anything yet. What it sends appears here by itself."],
             links=[(page, f"Tokens of {name}")],
             waits=True,

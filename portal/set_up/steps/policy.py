@@ -9,7 +9,7 @@ from django import forms
 from catalog.models import ArtifactKind, Environment, Tier
 from catalog.permissions import Permission, PortalPermission, allowed_portal
 from portal.set_up.situation import Situation
-from portal.set_up.step import Standing, Step
+from portal.set_up.step import Progress, Step
 from releases.actions.activate_policy import activate_policy
 from releases.models import PolicyActivation, PolicyVersion
 from releases.policy_document import Policy
@@ -28,7 +28,7 @@ class PolicyForm(forms.Form):
         offered = {each.policy_id: each for each in PolicyVersion.objects.offered()}
         choices = _choices(offered.values(), here)
         for each in here.environments:
-            if not here.held.may(Permission.ACTIVATE_POLICY, each.pk):
+            if not here.permissions.may(Permission.ACTIVATE_POLICY, each.pk):
                 continue
             holds = each.pk in here.policies
             self.fields[f"in_{each.pk}"] = forms.ChoiceField(
@@ -51,7 +51,7 @@ class PolicyStep(Step):
     submit_label = "Put in force"
     needs = Permission.ACTIVATE_POLICY
 
-    def standing(self, here: Situation) -> Standing:
+    def standing(self, here: Situation) -> Progress:
         """Done when one holds everywhere."""
         says = [
             f"{each.name}: {_in_short(here.policies[each.pk].policy_version)}"
@@ -60,8 +60,8 @@ class PolicyStep(Step):
         ]
         if here.environments and not says and not _choices(PolicyVersion.objects.offered(), here):
             says = ["No policy is published yet. Somebody who may edit policies begins with one."]
-            return Standing(says=says)
-        return Standing(0 < len(here.environments) == len(says), says)
+            return Progress(says=says)
+        return Progress(0 < len(here.environments) == len(says), says)
 
     def form(self, here: Situation, data: Any = None) -> forms.Form | None:
         """Offer what others use in such a place first."""

@@ -15,7 +15,7 @@ from deployments.models import DeploymentState, Target
 from portal.change_requests.next_step import next_step
 from portal.change_requests.story import Story
 from portal.set_up.situation import Situation
-from portal.set_up.step import Standing, Step
+from portal.set_up.step import Progress, Step
 from releases.rows import address_of
 from releases.states import UNDER_WAY
 
@@ -44,23 +44,23 @@ class FirstRelease(Step):
     lead = "What the pipeline built is put on the first environment, once its policy lets it."
     submit_label = "It runs there"
 
-    def standing(self, here: Situation) -> Standing:
+    def standing(self, here: Situation) -> Progress:
         """Done when something was put somewhere."""
         project = here.project
         arrived = project.change_requests.filter(deployments__state=DeploymentState.SUCCEEDED)
         done = arrived.select_related("release", "environment").order_by("number").first()
         if done:
             says = [f"{project.name} {done.release.version} runs in {done.environment.name}."]
-            return Standing(is_done=True, says=says)
+            return Progress(is_done=True, says=says)
         if not project.artifacts.exists():
-            return Standing()
+            return Progress()
         if next(unbound(here), None):
-            return Standing(says=["Say where in the cluster it runs."])
+            return Progress(says=["Say where in the cluster it runs."])
         asked = project.change_requests.select_related("release", "environment")
         newest = asked.order_by("-number").first()
         if newest:
             story = Story.of(newest.number, here.caller)
-            return Standing(
+            return Progress(
                 says=[f"{newest.release.version} is to be put on {newest.environment.name}."],
                 next_step=next_step(story) if story else None,
                 links=[(address_of(newest.number), f"Open {newest.label}")],
@@ -69,7 +69,7 @@ class FirstRelease(Step):
         sealed = project.releases.exists()
         page = "releases:new-change-request" if sealed else "releases:new-release"
         words = "Ask for the first change" if sealed else "Seal the first release"
-        return Standing(links=[(reverse(page, args=[project.slug]), words)], waits=True)
+        return Progress(links=[(reverse(page, args=[project.slug]), words)], waits=True)
 
     def form(self, here: Situation, data: Any = None) -> forms.Form | None:
         """Offer what was found in the cluster."""

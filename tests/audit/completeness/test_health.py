@@ -8,7 +8,7 @@ from django.utils import timezone
 
 from audit.completeness.alarms import lift_alarm, raise_alarm
 from audit.completeness.models import AlarmKind, VerificationRun, WitnessStanding
-from audit.completeness.progress import forget, told
+from audit.completeness.progress import forget, with_progress
 from audit.models import Event, Halt
 from tests import factories as make
 
@@ -163,7 +163,7 @@ def test_who_reads_the_whole_log_asks_for_its_verification_and_watches_it(as_, p
     assert "A worker begins with it" in client.get("/audit/health/verifying/").content.decode()
     client.post("/audit/health/verify/")
     assert asked.count() == 1  # it is asked for already
-    assert list(told(iter([1, 2]), 2)) == [1, 2]
+    assert list(with_progress(iter([1, 2]), 2)) == [1, 2]
     answer = client.get("/audit/health/verifying/")
     assert (answer.status_code, "2 of 2 entries" in answer.content.decode()) == (200, True)
     forget()

@@ -105,11 +105,11 @@ def _check_canary(binding: WorkloadBinding, target: Target) -> None:
             f"Use up to {MOST_PARTS} whole numbers from 1 to 99, each greater than the one before, "
             "such as 10, 50.",
         )
-    held = len(percents) * binding.canary_hold_seconds
-    if held >= target.timeout_seconds:
+    hold_seconds = len(percents) * binding.canary_hold_seconds
+    if hold_seconds >= target.timeout_seconds:
         raise TargetRefused.of(
             "canary_hold_seconds",
-            f"The parts would be held for {held} seconds, but the target allows an attempt "
+            f"The parts would be held for {hold_seconds} seconds, but the target allows an attempt "
             f"{target.timeout_seconds}. Hold them for less, or give the target more time.",
         )
 

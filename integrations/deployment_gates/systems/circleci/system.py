@@ -33,13 +33,13 @@ class CircleCI(System):
     ) -> None:
         """Approve or cancel the job that holds the workflow."""
         workflow = f"workflow/{quote(request.run, safe='')}"
-        job = self._held(connection, workflow, request.answer["job"])
+        job = self._waiting_job(connection, workflow, request.answer["job"])
         if yes:
             self._call(connection, "POST", f"{workflow}/approve/{job}")
         else:
             self._call(connection, "POST", f"jobs/{job}/cancel")
 
-    def _held(self, connection: GateConnection, workflow: str, name: str) -> str:
+    def _waiting_job(self, connection: GateConnection, workflow: str, name: str) -> str:
         """Return the id of the job that waits.
 
         Raises:

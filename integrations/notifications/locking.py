@@ -6,7 +6,7 @@ from integrations.notifications.models import Subscription
 from integrations.notifications.permissions import require_hold_on
 
 
-def held(pk: int, *, by: User) -> Subscription:
+def lock_subscription(pk: int, *, by: User) -> Subscription:
     """Return it, locked, if the caller may decide about it.
 
     Raises:

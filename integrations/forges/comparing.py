@@ -23,7 +23,7 @@ Named = list[dict[str, str]]
 
 
 @dataclass
-class Told:
+class ForgeAnswer:
     """What the forge told, as a ``Comparison`` keeps it."""
 
     commits: Named = field(default_factory=list)
@@ -33,7 +33,7 @@ class Told:
     missing: str = ""
 
 
-def read(forge: Forge, calls: Calls, *, base: str, head: str, tickets: str) -> Told:
+def read(forge: Forge, calls: Calls, *, base: str, head: str, tickets: str) -> ForgeAnswer:
     """Ask for the step from ``base`` to ``head``.
 
     Args:
@@ -52,10 +52,10 @@ def read(forge: Forge, calls: Calls, *, base: str, head: str, tickets: str) -> T
         old = forge.span(calls, head, base)
     except Missing as missing:
         calls.get()  # without the repository itself, that is what is missing
-        return Told(missing=_what_is_missing(forge, calls, base, head) or missing.sentence)
-    told = Told(_listed(new.changes), _listed(old.changes))
+        return ForgeAnswer(missing=_what_is_missing(forge, calls, base, head) or missing.sentence)
+    answer = ForgeAnswer(_listed(new.changes), _listed(old.changes))
     if new.count > len(new.changes):
-        told.missing = (
+        answer.missing = (
             f"{forge.title} counts {new.count:,} commits; the newest {len(new.changes)} are shown."
         )
     if new.changes:
@@ -63,10 +63,12 @@ def read(forge: Forge, calls: Calls, *, base: str, head: str, tickets: str) -> T
             merged = _merged(forge, calls, new.changes)
         except (Missing, Denied):
             merged = []
-            told.missing = f"{told.missing} {forge.title} shows no {forge.merges}s here.".strip()
-        told.merged = [_named(each.name, each.title, each.url) for each in merged]
-        told.tickets = list(_tickets(forge, calls, new.changes, merged, tickets))
-    return told
+            answer.missing = (
+                f"{answer.missing} {forge.title} shows no {forge.merges}s here.".strip()
+            )
+        answer.merged = [_named(each.name, each.title, each.url) for each in merged]
+        answer.tickets = list(_tickets(forge, calls, new.changes, merged, tickets))
+    return answer
 
 
 def _what_is_missing(forge: Forge, calls: Calls, base: str, head: str) -> str:

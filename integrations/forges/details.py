@@ -13,7 +13,7 @@ from integrations.forges.steps import CommitStep, steps_of
 from releases.commits import Commit, Commits, Reference
 
 
-def told(
+def with_forge_details(
     sent: Commits,
     versions: Iterable[tuple[ArtifactVersion, int | None]],
     repositories: Sequence[Repository],

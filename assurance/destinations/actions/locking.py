@@ -4,7 +4,7 @@ from audit.streaming.errors import StreamingWrongMoment
 from audit.streaming.models import Destination
 
 
-def held(pk: int) -> Destination:
+def lock_destination(pk: int) -> Destination:
     """Return the destination, locked.
 
     Raises:

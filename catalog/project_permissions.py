@@ -15,7 +15,7 @@ from catalog.statement import rows_of
 
 
 @dataclass(frozen=True)
-class Held:
+class ProjectPermissions:
     """The verbs of one account in one project."""
 
     on_project: frozenset[str] = frozenset()
@@ -34,10 +34,10 @@ class Held:
         """Return whether the account holds the verb on at least one environment."""
         if self.administers and permission not in NEVER_BY_SUPERUSER:
             return True
-        return any(permission.codename in held for held in self.on_environments.values())
+        return any(permission.codename in verbs for verbs in self.on_environments.values())
 
 
-HELD_IN_PROJECT: Final = """json_build_object(
+PERMISSIONS_IN_PROJECT: Final = """json_build_object(
     'project', ARRAY(
         SELECT verb.codename FROM catalog_projectuserobjectpermission held
         JOIN auth_permission verb ON verb.id = held.permission_id
@@ -54,33 +54,35 @@ HELD_IN_PROJECT: Final = """json_build_object(
         WHERE held.user_id = %(caller)s AND (held.expires_at IS NULL OR held.expires_at > now())
     )
 )"""
-"""For statements in which the project is called ``p``: what ``held_of`` reads."""
+"""For statements in which the project is called ``p``: what ``permissions_of`` reads."""
 
-_HELD: Final = f"SELECT {HELD_IN_PROJECT}::text FROM catalog_project p WHERE p.id = %(project)s"  # noqa: S608 -- constants
+_PERMISSIONS: Final = (
+    f"SELECT {PERMISSIONS_IN_PROJECT}::text FROM catalog_project p WHERE p.id = %(project)s"  # noqa: S608 -- constants
+)
 
 
-def held_along(user: User) -> RawSQL:
-    """Return a column for querysets of environments: what ``held_of`` reads, of the environment's project."""
-    held = HELD_IN_PROJECT.replace("%(caller)s", "%s")
+def permissions_column(user: User) -> RawSQL:
+    """Return a column for querysets of environments: what ``permissions_of`` reads, of their project."""
+    column = PERMISSIONS_IN_PROJECT.replace("%(caller)s", "%s")
     asked = (
-        f"SELECT {held}::text FROM catalog_project p WHERE p.id = catalog_environment.project_id"  # noqa: S608 -- constants
+        f"SELECT {column}::text FROM catalog_project p WHERE p.id = catalog_environment.project_id"  # noqa: S608 -- constants
     )
-    return RawSQL(asked, [user.pk] * held.count("%s"), output_field=TextField())  # noqa: S611 -- constants
+    return RawSQL(asked, [user.pk] * column.count("%s"), output_field=TextField())  # noqa: S611 -- constants
 
 
-def held_in(project: Project, user: User) -> Held:
+def permissions_in(project: Project, user: User) -> ProjectPermissions:
     """Return what the account holds in the project and its environments; one query."""
-    rows = rows_of(_HELD, {"caller": user.pk, "project": project.pk})
-    return held_of(orjson.loads(rows[0][0]) if rows else {}, user)
+    rows = rows_of(_PERMISSIONS, {"caller": user.pk, "project": project.pk})
+    return permissions_of(orjson.loads(rows[0][0]) if rows else {}, user)
 
 
-def held_of(told: Mapping[str, Any], user: User) -> Held:
-    """Return what ``HELD_IN_PROJECT`` answered about the account."""
+def permissions_of(granted: Mapping[str, Any], user: User) -> ProjectPermissions:
+    """Return what ``PERMISSIONS_IN_PROJECT`` answered about the account."""
     on_environments: dict[int, set[str]] = defaultdict(set)
-    for thing, codename in told.get("environments", ()):
+    for thing, codename in granted.get("environments", ()):
         on_environments[thing].add(codename)
-    return Held(
-        frozenset(told.get("project", ())),
-        {thing: frozenset(held) for thing, held in on_environments.items()},
+    return ProjectPermissions(
+        frozenset(granted.get("project", ())),
+        {thing: frozenset(verbs) for thing, verbs in on_environments.items()},
         administers=administers(user),
     )
