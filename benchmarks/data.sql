@@ -86,6 +86,11 @@ SELECT id, id, environment, CASE state WHEN 'deployed' THEN 'succeeded' ELSE 'fa
        CASE state WHEN 'failed' THEN 'Image pull failed: manifest unknown' ELSE '' END,
        at, at + interval '40 seconds', part.at + interval '10 minutes', '', part.at, 0, ''
 FROM part WHERE state IN ('deployed', 'failed');
+UPDATE deployments_deployment d SET replaced_by = followed.next
+FROM (SELECT id, min(id) FILTER (WHERE state = 'succeeded') OVER (
+          PARTITION BY environment_id ORDER BY id DESC ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS next
+      FROM deployments_deployment WHERE replaced_by IS NULL) followed
+WHERE followed.id = d.id AND followed.next IS NOT NULL;
 
 -- The first and the last event of the pattern's stream, for each; composed as the trigger composes them.
 INSERT INTO audit_event (id, uid, xid, recorded_at, db_user, stream, stream_seq, body, type, actor,

@@ -22,8 +22,10 @@ from deployments.models import (
     DeploymentStep,
     StepState,
     StepVerb,
+    WorkloadBinding,
 )
 from deployments.queue import nudge_next, nudge_to_take_back
+from deployments.running import deployments_in_effect
 from models_registry.aliases import order_aliases
 from models_registry.models import Finding
 from releases import progress
@@ -41,6 +43,7 @@ def succeed(deployment: Deployment, *, what: str) -> None:
     if change_request.state == ChangeRequestState.DEPLOYING:
         progress.verify(change_request, by=portal)
     _close(deployment, DeploymentState.SUCCEEDED)
+    _mark_replaced(deployment)
     standing = Finding.objects.unsettled().filter(environment=deployment.environment)
     for finding in standing.filter(kind=NOT_TAKEN_BACK.name):
         close_finding(finding, "Something arrived there and holds.")
@@ -51,6 +54,20 @@ def succeed(deployment: Deployment, *, what: str) -> None:
     )
     mark_for_evaluation(Q(environment=deployment.environment_id))  # they have another champion now
     nudge_next(deployment.environment_id)
+
+
+def _mark_replaced(deployment: Deployment) -> None:
+    """Mark those of which nothing is left there. One that somebody has locked is marked the next time."""
+    place = deployment.environment_id
+    bindings = WorkloadBinding.objects.filter(target__environment=place)
+    in_effect = deployments_in_effect(
+        place, bound=set(bindings.values_list("artifact__name", flat=True))
+    )
+    earlier = Deployment.objects.filter(environment=place, replaced_by=None, pk__lt=deployment.pk)
+    replaced = earlier.exclude(pk__in=in_effect).select_for_update(skip_locked=True, no_key=True)
+    Deployment.objects.filter(pk__in=list(replaced.values_list("pk", flat=True))).update(
+        replaced_by=deployment.pk
+    )
 
 
 def is_touched(deployment: Deployment) -> bool:

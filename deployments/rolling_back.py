@@ -3,13 +3,15 @@
 from collections.abc import Collection
 from typing import Final
 
+from django.db.models import Exists, OuterRef
+
 from catalog.errors import WrongMoment
-from catalog.models import Environment, User
+from catalog.models import ArtifactVersion, Environment, User
 from catalog.permissions import Permission, require
-from deployments.running import runs_in
+from deployments.running import Now, runs_in
 from releases.actions.submit import submit
 from releases.bars import is_barred
-from releases.models import ChangeKind, ChangeRequest, Pin, Release
+from releases.models import ChangeKind, ChangeRequest, Pin, Release, ReleaseItem
 from releases.states import ChangeRequestState
 
 MOST_RELEASES: Final = 50
@@ -55,27 +57,50 @@ def release_of_now(environment: Environment, artifacts: Collection[str]) -> Rele
     )
 
 
-def way_back(environment: Environment, *, now: str) -> Release | None:
-    """Return the release that ran there before; two that hold the same are one.
+def way_back(environment: Environment, now: Now, *, artifact: str = "") -> Release | None:
+    """Return the newest release that ran there with other bytes of what arrived last; one query.
 
-    What was rolled back, or barred since, is passed over.
+    A release of other artifacts alone is no way back: it would leave running what is to go. What was rolled
+    back, or barred since, is passed over.
 
     Args:
-        now: the content digest of what runs.
+        now: what runs there.
+        artifact: the one that is to go back, whatever arrived last.
     """
+    if now.number is None:
+        return None
+    last = [each for each in now.runs if each.artifact == artifact] or [
+        each for each in now.runs if each.number == now.number
+    ]
+    others = ArtifactVersion.objects.filter(
+        artifact__project=environment.project_id,
+        artifact__name__in=[each.artifact for each in last],
+    ).exclude(digest__in=[each.digest for each in last])
     deployed = ChangeRequest.objects.filter(
-        environment=environment, state=ChangeRequestState.DEPLOYED
+        Exists(
+            ReleaseItem.objects.filter(release=OuterRef("release"), artifact_version__in=others)
+        ),
+        environment=environment,
+        state=ChangeRequestState.DEPLOYED,
+    ).annotate(barred=is_barred("release__"))
+    newest = (
+        deployed.filter(barred=False).select_related("release").order_by("-deployed_at").first()
     )
-    others = deployed.exclude(release__content_digest=now).annotate(barred=is_barred("release__"))
-    before = others.filter(barred=False).select_related("release").order_by("-deployed_at")
-    newest = before.first()
     return newest.release if newest else None
 
 
 def roll_back(
-    environment: Environment, *, reason: str, release: Release | None = None, by: User
+    environment: Environment,
+    *,
+    reason: str,
+    release: Release | None = None,
+    artifact: str = "",
+    by: User,
 ) -> ChangeRequest:
     """Ask for the release that ran there before, or for a named one that was verified there.
+
+    Args:
+        artifact: the one that is to go back, where somebody knows; else what arrived last.
 
     Raises:
         NotPermitted: without ``submit_change``.
@@ -83,7 +108,7 @@ def roll_back(
         DomainError: as ``submit`` refuses.
     """
     require(Permission.SUBMIT_CHANGE, by, environment)
-    wanted = release or way_back(environment, now=runs_in(environment.pk).content_digest)
+    wanted = release or way_back(environment, runs_in(environment.pk), artifact=artifact)
     if wanted is None:
         raise WrongMoment(
             f"Nothing else was verified in {environment} before, so there is no way back."

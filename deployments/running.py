@@ -1,23 +1,18 @@
 """What runs where: what the portal last carried out with success, artifact by artifact.
 
 A release that does not contain an artifact leaves its workload alone, so an environment runs the newest
-version of each artifact that was put there, which may come from several releases.
+version of each artifact that was put there, which may come from several releases of any age. A deployment
+of which nothing is left is marked (``Deployment.replaced_by``), so a long history costs nothing.
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, NamedTuple
 
 from catalog.models import ArtifactKind, Environment
 from catalog.statement import rows_of
-
-LOOK_BACK: Final = 20
-"""Deployments per environment that are looked at; an artifact last shipped before that is not shown.
-
-Since the oldest of them as many are looked at that failed or errored so that nobody can tell what runs.
-"""
 
 LEFT_IN_DOUBT: Final = """(bad.state IN ('failed', 'errored') AND EXISTS (
     SELECT FROM deployments_deploymentstep s
@@ -29,7 +24,7 @@ LEFT_IN_DOUBT: Final = """(bad.state IN ('failed', 'errored') AND EXISTS (
 ))"""
 """Of a deployment called ``bad``: whether nobody can tell what it left behind."""
 
-_LATELY: Final = f"""
+_STILL_THERE: Final = f"""
 SELECT d.id, d.environment_id, d.finished_at, d.change_request_id, r.version, r.id, r.content_digest,
     EXISTS (
         SELECT FROM deployments_deploymentstep s
@@ -55,21 +50,14 @@ SELECT d.id, d.environment_id, d.finished_at, d.change_request_id, r.version, r.
     )
 FROM unnest(%(environments)s::bigint[]) AS place (id)
 CROSS JOIN LATERAL (
-    WITH done AS (
+    SELECT * FROM (
+        SELECT * FROM deployments_deployment WHERE environment_id = place.id AND replaced_by IS NULL
+        UNION ALL
         SELECT * FROM deployments_deployment
-        WHERE environment_id = place.id AND state = 'succeeded'
-          AND (%(before)s::bigint IS NULL OR id < %(before)s)
-        ORDER BY id DESC LIMIT {LOOK_BACK}
-    )
-    SELECT * FROM done
-    UNION ALL
-    (
-        SELECT * FROM deployments_deployment bad
-        WHERE bad.environment_id = place.id AND {LEFT_IN_DOUBT}
-          AND bad.id > coalesce((SELECT min(id) FROM done), 0)
-          AND (%(before)s::bigint IS NULL OR bad.id < %(before)s)
-        ORDER BY bad.id DESC LIMIT {LOOK_BACK}
-    )
+        WHERE environment_id = place.id AND replaced_by >= %(before)s::bigint
+    ) bad
+    WHERE bad.id < %(before)s::bigint AND (bad.state = 'succeeded' OR {LEFT_IN_DOUBT})
+    OFFSET 0
 ) d
 JOIN releases_changerequest cr ON cr.number = d.change_request_id
 JOIN releases_release r ON r.id = cr.release_id
@@ -79,6 +67,8 @@ LEFT JOIN catalog_artifact a ON a.id = v.artifact_id
 ORDER BY d.environment_id, d.id DESC, a.name
 """  # noqa: S608 -- composed of constants
 
+_AFTER_ALL: Final = 2**63 - 1
+"""No deployment has a higher id."""
 
 _NEWEST: Final = """
 SELECT place.id, newest.version, (
@@ -97,7 +87,7 @@ LEFT JOIN LATERAL (
 
 
 class _Item(NamedTuple):
-    """One item of one of the last deployments; a release without items has one without an artifact."""
+    """One item of a deployment; a release without items has one without an artifact."""
 
     deployment: int
     environment: int
@@ -134,6 +124,11 @@ class _Item(NamedTuple):
         given for everything in the release.
         """
         return self.arrived and (self.is_carried or not self.was_verified)
+
+    @property
+    def is_in_doubt(self) -> bool:
+        """Whether nobody knows if the deployment left the artifact there."""
+        return not self.arrived and not self.was_left_alone
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -212,10 +207,36 @@ def newest_in(environments: Iterable[int]) -> dict[int, tuple[str, int]]:
     return {environment: (release or "", findings) for environment, release, findings in rows}
 
 
+def deployments_in_effect(environment_id: int, *, bound: Collection[str]) -> set[int]:
+    """Return the deployments from which one learns what runs there now.
+
+    Args:
+        bound: the artifacts that the target binds, if it binds any. Of the others it looks after none.
+    """
+    items = _items([environment_id], None)
+    found = {item.deployment for item in items[:1]}
+    carried: set[str | None] = set()
+    settled: set[str | None] = set()
+    for item in items:
+        if bound and item.artifact not in bound:
+            continue
+        if item.arrived and item.is_carried and item.artifact not in carried:
+            carried.add(item.artifact)
+            found.add(item.deployment)
+        if (item.is_certain or item.is_in_doubt) and item.artifact not in settled:
+            settled.add(item.artifact)
+            found.add(item.deployment)
+    return found
+
+
+def _items(environments: Sequence[int], before: int | None) -> list[_Item]:
+    asked = {"environments": list(environments), "before": before or _AFTER_ALL}
+    return list(map(_Item._make, rows_of(_STILL_THERE, asked)))
+
+
 def _read(environments: Sequence[int], before: int | None = None) -> dict[int, Now]:
-    rows = rows_of(_LATELY, {"environments": list(environments), "before": before})
     by_environment: dict[int, list[_Item]] = defaultdict(list)
-    for item in map(_Item._make, rows):
+    for item in _items(environments, before):
         by_environment[item.environment].append(item)
     return {environment: _now(items) for environment, items in by_environment.items()}
 
@@ -252,10 +273,9 @@ def _doubts(items: Sequence[_Item]) -> tuple[Doubt, ...]:
     for item in items:
         if item.artifact is None or item.artifact in seen:
             continue
-        if item.arrived:
-            if item.is_certain:
-                seen.add(item.artifact)
-        elif not item.was_left_alone:
+        if item.is_certain:
+            seen.add(item.artifact)
+        elif item.is_in_doubt:
             doubted.setdefault(item.number, []).append(item.artifact)
             seen.add(item.artifact)
     return tuple(Doubt(number=number, artifacts=tuple(each)) for number, each in doubted.items())

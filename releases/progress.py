@@ -3,6 +3,7 @@
 These are no actions. An action (or the carry-out) calls them inside its own transaction.
 """
 
+from collections.abc import Iterator
 from typing import Any
 
 from django.utils import timezone
@@ -105,20 +106,25 @@ def give_up(change_request: ChangeRequest, *, by: User, why: str) -> None:
 
 
 def _mark_rolled_back(change_request: ChangeRequest, *, by: User) -> None:
-    replaced = (
-        ChangeRequest.objects.select_for_update(of=("self",))
-        .filter(environment_id=change_request.environment_id, state="deployed")
-        .order_by("-deployed_at", "-number")
-        .first()
-    )
-    is_same = replaced is not None and replaced.release_id == change_request.release_id
-    if change_request.takes_back_id is not None or (replaced is not None and not is_same):
+    """Mark what it replaced. Where it put only the same there again, nothing was rolled back."""
+    numbers = set(_replaced_by(change_request))
+    if change_request.takes_back_id is not None or numbers:
         pin(change_request, by=by)
-    if replaced is not None and not is_same:  # else it was only put there again
-        move(
-            replaced,
-            Verb.ROLL_BACK,
-            ReleaseEvent.ROLLED_BACK,
-            by=by,
-            by_request=change_request.label,
-        )
+    replaced = ChangeRequest.objects.filter(pk__in=numbers, state="deployed").order_by("number")
+    for each in replaced.select_for_update(of=("self",)):
+        move(each, Verb.ROLL_BACK, ReleaseEvent.ROLLED_BACK, by=by, by_request=change_request.label)
+
+
+def _replaced_by(rollback: ChangeRequest) -> Iterator[int]:
+    """Yield, artifact by artifact, what had put other bytes there: one release, however often in a row."""
+    arrived = ChangeRequest.objects.filter(
+        environment=rollback.environment_id, deployed_at__isnull=False
+    ).order_by("-deployed_at", "-number")
+    for version in rollback.release.artifact_versions.all():
+        with_it = arrived.filter(release__artifact_versions__artifact=version.artifact_id)
+        last = with_it.values_list("release", "release__artifact_versions__digest").first()
+        if last is None or last[1] == version.digest:
+            continue
+        before = with_it.exclude(release=last[0]).values_list("deployed_at", flat=True).first()
+        in_a_row = with_it.filter(deployed_at__gt=before) if before else with_it
+        yield from in_a_row.values_list("number", flat=True)

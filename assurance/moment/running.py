@@ -2,16 +2,20 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
 from assurance.moment.history import History, data_of, object_id
 from audit.models import Event
 from catalog.audit_events import CatalogEvent
 from catalog.models import ArtifactKind, Environment
 from deployments.audit_events import DeploymentEvent
-from deployments.running import LOOK_BACK
+from deployments.models import Deployment
+from deployments.running import runs_in
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest, ReleaseItem
+
+_TRIED: Final = 20
+"""Of the newest entries, in search of one that can be read."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -64,20 +68,32 @@ class Running:
 def what_ran(environment: Environment, history: History) -> Running:
     """Return what the entries say; as many queries for any history."""
     here = {"project": history.project, "facts__data__environment": environment.name}
-    ended = history.events(ReleaseEvent.DEPLOYED).filter(**here).order_by("-pk")[:LOOK_BACK]
-    put = {object_id(event): event for event in history.sound(reversed(list(ended)))}
+    ended = history.events(ReleaseEvent.DEPLOYED).filter(**here).order_by("-pk")
+    put = {object_id(event): event for event in history.sound(reversed(list(ended[:_TRIED])))}
     later = history.later(ReleaseEvent.DEPLOYED).filter(**here).order_by("pk").first()
     if not put:
         return Running(until=history.keep(later))
-    requests = _requests(put)
     number, since = max(put.items(), key=lambda each: each[1].pk)
+    left = _left_running(environment, number)
+    streams = [ChangeRequest(number=each).audit_stream for each in {number, *left.values()}]
+    put = {
+        object_id(event): event for event in history.sound(ended.filter(stream__in=streams))
+    } | put
+    requests = _requests(put)
     found = Running(
         newest=requests.get(number), since=history.kept(since), until=history.keep(later)
     )
     order = sorted(put, key=lambda each: put[each].pk, reverse=True)
-    brought = list(_newest_of_each([requests[each] for each in order if each in requests]))
+    brought = list(_newest_of_each([requests[each] for each in order if each in requests], left))
     _add_proofs(found, brought, put, history)
     return found
+
+
+def _left_running(environment: Environment, number: int) -> dict[str, int]:
+    """Return, by artifact, the change request whose entries are to be read: it may be of any age."""
+    last = Deployment.objects.filter(change_request=number).values_list("pk", flat=True).first()
+    runs = runs_in(environment.pk, before=last + 1).runs if last else ()
+    return {each.artifact: each.number for each in runs}
 
 
 def _requests(put: Mapping[int, Event]) -> dict[int, ChangeRequest]:
@@ -86,14 +102,18 @@ def _requests(put: Mapping[int, Event]) -> dict[int, ChangeRequest]:
 
 
 def _newest_of_each(
-    requests: Sequence[ChangeRequest],
+    requests: Sequence[ChangeRequest], left: Mapping[str, int]
 ) -> Iterator[tuple[ChangeRequest, ReleaseItem]]:
-    """Yield what each artifact was last brought by; of older releases only containers stay."""
+    """Yield what each artifact was last brought by; of older releases only what has a workload stays."""
     seen: set[int] = set()
     for position, request in enumerate(requests):
         for item in request.release.items.all():
             artifact = item.artifact_version.artifact
-            left_alone = position > 0 and artifact.kind != ArtifactKind.IMAGE
+            left_alone = (
+                position > 0
+                and artifact.kind != ArtifactKind.IMAGE
+                and left.get(artifact.name) != request.pk
+            )
             if artifact.pk not in seen and not left_alone:
                 seen.add(artifact.pk)
                 yield request, item

@@ -88,6 +88,8 @@ class Deployment(models.Model):
     try_again_at = models.DateTimeField(null=True, blank=True)
     is_to_take_back = models.BooleanField(default=False, db_default=False)
     """Whether the portal has yet to ask for the way back, since it failed its verification."""
+    replaced_by = models.BigIntegerField(null=True, blank=True)
+    """The later deployment since which nothing that this one put there, or left in doubt, is left."""
     callback_digest = models.CharField(max_length=64, blank=True)
     """SHA-256 of the token with which an outside executor reports back; empty once it is used."""
 
@@ -116,6 +118,7 @@ class Deployment(models.Model):
             ),
         ]
         indexes = [
+            models.Index(fields=["environment", "replaced_by", "id"], name="deployments_in_effect"),
             models.Index(
                 fields=["environment", "-id"],
                 condition=models.Q(state="succeeded"),

@@ -77,7 +77,7 @@ class EnvironmentPage(EnvironmentPart):
             "barred": barred,
             **self._seen(now),
             "pinned": pinned,
-            "way_back": way_back(environment, now=now.content_digest) if may_submit else None,
+            "way_back": way_back(environment, now) if may_submit else None,
             "back_form": ReasonForm(auto_id="id_back_%s"),
             "unpin_form": ReasonForm(auto_id="id_unpin_%s"),
             "may_deploy": may_deploy,

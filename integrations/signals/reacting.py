@@ -25,18 +25,19 @@ def react(signal_id: int) -> None:
 def _asked(signal: Signal) -> str:
     environment, reason = signal.environment, f"{signal.source.name} says: {signal.title}"
     assert environment is not None  # noqa: S101 -- looked at before
+    artifact = signal.labels.get("gatehouse_artifact", "")
     if signal.source.reaction == Reaction.ROLLBACK:
         pin = pin_of(environment)
         if pin is not None and runs_in(environment.pk).number == pin.change_request_id:
             return f"{pin.change_request.label} went back already: how far else, people decide."
-        opened = roll_back(environment, reason=reason, by=the_portal())
+        opened = roll_back(environment, reason=reason, artifact=artifact, by=the_portal())
         return f"{opened.label} asks for the way back."
     runs = runs_in(environment.pk).runs
     wanted = [each.artifact for each in runs if each.kind == ArtifactKind.MODEL]
     models = RegisteredModel.objects.filter(
         artifact__project=environment.project, artifact__name__in=wanted
     )
-    named = models.filter(artifact__name=signal.labels.get("gatehouse_artifact", ""))
+    named = models.filter(artifact__name=artifact)
     model = named.first() or (models.first() if models.count() == 1 else None)
     if model is None:
         return "Its labels name no one model that runs there: add gatehouse_artifact."

@@ -58,19 +58,20 @@ SELECT json_build_object(
         FROM deployments_deployment d WHERE d.change_request_id = cr.number
         ORDER BY d.id DESC LIMIT 1
     ),
-    -- Where people asked for it, a rollback is what arrived next.
+    -- Where people asked for it, a rollback is what arrived as the other was marked.
     'taken_back_by', coalesce(
         (SELECT back.number FROM releases_changerequest back WHERE back.takes_back_id = cr.number),
         CASE WHEN cr.state = 'rolled_back' THEN (
             SELECT back.number FROM releases_changerequest back
-            WHERE back.environment_id = cr.environment_id AND back.deployed_at > cr.deployed_at
+            WHERE back.environment_id = cr.environment_id AND back.deployed_at >= cr.state_since
             ORDER BY back.deployed_at LIMIT 1
         ) END
     ),
     'takes_back', coalesce(cr.takes_back_id, CASE WHEN cr.kind = 'rollback' THEN (
-        SELECT CASE WHEN bad.state = 'rolled_back' THEN bad.number END FROM releases_changerequest bad
-        WHERE bad.environment_id = cr.environment_id AND bad.deployed_at < cr.deployed_at
-        ORDER BY bad.deployed_at DESC LIMIT 1
+        SELECT min(bad.number) FROM releases_changerequest bad
+        JOIN deployments_deployment d ON d.change_request_id = cr.number
+        WHERE bad.environment_id = cr.environment_id AND bad.state = 'rolled_back'
+          AND bad.state_since BETWEEN d.started_at AND cr.deployed_at
     ) END),
     'onward', CASE WHEN cr.state = 'deployed' THEN (
         SELECT json_build_object(

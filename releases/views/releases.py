@@ -3,7 +3,7 @@
 from typing import Any
 
 from django.contrib.postgres.expressions import ArraySubquery
-from django.db.models import Count, OuterRef, Q, QuerySet
+from django.db.models import Count, Max, OuterRef, Q, QuerySet
 from django.http import HttpResponse
 from django.shortcuts import get_object_or_404, redirect
 from django.urls import reverse
@@ -138,14 +138,15 @@ class NewRelease(FormPage, ProjectPage):
 
     @cached_property
     def versions(self) -> list[ArtifactVersion]:
-        """The newest ones, those that a link named among them."""
+        """The newest ones, the newest of each artifact, and those that a link named."""
         named = self.request.GET.getlist("versions") + self.request.POST.getlist(
             "artifact_versions"
         )
         ids = [int(pk) for pk in named if pk.isascii() and pk.isdigit() and len(pk) < len("9" * 19)]
         of_project = ArtifactVersion.objects.filter(artifact__project=self.project)
         newest = of_project.order_by("-id").values("pk")[:MOST_VERSIONS]
-        chosen = of_project.filter(Q(pk__in=newest) | Q(pk__in=ids))
+        of_each = of_project.order_by().values("artifact").annotate(last=Max("pk")).values("last")
+        chosen = of_project.filter(Q(pk__in=newest) | Q(pk__in=of_each) | Q(pk__in=ids))
         return list(chosen.select_related("artifact").order_by("artifact__name", "-id"))
 
     def form(self, data: Any = None) -> NewReleaseForm:

@@ -6,12 +6,14 @@ import pytest
 from django.urls import reverse
 from django.utils import timezone
 
+from assurance.moment.history import History
+from assurance.moment.running import what_ran
 from audit.models import Event
 from deployments.actions.remove_binding import remove_binding
 from deployments.clients.cluster import ClusterRefused, ClusterUnavailable, RolloutPhase
 from deployments.executors.kubernetes import pace
 from deployments.models import Deployment, DeploymentState, DeploymentStep, StepState
-from deployments.running import LOOK_BACK, runs_in
+from deployments.running import runs_in
 from releases.models import ChangeRequest
 from tests import factories
 from tests.deployments.ground import abandon, run
@@ -45,6 +47,13 @@ def test_a_bundle_arrives_as_one(bundle, api):
         "fraud-model": True,
     }
     assert Event.objects.filter(type="releases.deployed").count() == 1
+
+
+def test_as_it_was_names_the_model_that_a_later_image_left_serving(bundle):
+    put_there(bundle)
+    run(bundle.request(bundle.version()))
+    found = what_ran(bundle.staging, History("payments", timezone.now()))
+    assert {each.version.artifact.name for each in found.runs} == {"payments-api", "fraud-model"}
 
 
 def test_an_image_alone_leaves_the_model_of_the_bundle_where_it_is(bundle, api):
@@ -338,7 +347,7 @@ def test_what_nobody_could_even_begin_to_put_back_is_in_doubt(bundle, api):
 def test_later_failures_that_touched_nothing_do_not_hide_a_doubt(bundle, api):
     put_there(bundle)
     change_request, _ = cannot_be_put_back(bundle, api, status=422)
-    for _ in range(LOOK_BACK + 1):
+    for _ in range(21):
         later = Deployment.objects.get(change_request=change_request)
         later.pk, later.change_request = None, bundle.request(bundle.version())
         later.state = DeploymentState.FAILED

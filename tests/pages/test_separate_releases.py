@@ -1,0 +1,75 @@
+"""Artifacts that are released one by one: each has its own history in an environment."""
+
+from importlib import import_module
+
+from django.db import connection
+
+from deployments.models import Deployment
+from deployments.rolling_back import pin_of, roll_back
+from deployments.running import runs_in
+from portal.change_requests.story import Story
+from releases.models import ChangeRequest
+from tests.moment.test_moment import at, ran
+
+
+def shipped(world, *artifacts):
+    return world.deployed(world.request(world.release(*map(world.version, artifacts))))
+
+
+def rolled_back():
+    return list(ChangeRequest.objects.filter(state="rolled_back").order_by("number"))
+
+
+def test_what_is_seldom_released_runs_on_however_much_else_arrives(world):
+    seldom = shipped(world, "worker")
+    for _ in range(22):
+        last = shipped(world, "payments-api")
+    runs = {each.artifact: each.number for each in runs_in(world.staging.pk).runs}
+    assert runs == {"worker": seldom.number, "payments-api": last.number}
+    assert set(ran(at(world))) == set(runs)
+    assert Deployment.objects.filter(replaced_by=None).count() == 2
+
+
+def test_the_past_reads_the_same_marked_by_deployments_by_the_upgrade_or_not_at_all(world):
+    for artifacts in ("ab", "a", "c", "b", "a", "abc", "b"):
+        shipped(world, *(f"part-{each}" for each in artifacts))
+
+    def past():
+        ids = [None, *Deployment.objects.values_list("pk", flat=True)]
+        return [runs_in(world.staging.pk, before=each) for each in ids]
+
+    marks, marked = list(Deployment.objects.values_list("replaced_by")), past()
+    Deployment.objects.update(replaced_by=None)
+    assert past() == marked
+    with connection.cursor() as cursor:
+        cursor.execute(import_module("deployments.migrations.0013_replaced_deployments").MARK)
+    assert list(Deployment.objects.values_list("replaced_by")) == marks
+
+
+def test_the_way_back_passes_over_a_release_that_would_leave_the_bad_one_running(world):
+    good, _, bad = (shipped(world, each) for each in ("payments-api", "worker", "payments-api"))
+    back = world.deployed(roll_back(world.staging, reason="It fails.", by=world.priya))
+    assert back.release == good.release
+    assert rolled_back() == [bad]
+
+
+def test_a_rollback_marks_what_it_replaced_and_not_what_arrived_last(world):
+    good, bad, _ = (shipped(world, each) for each in ("payments-api", "payments-api", "worker"))
+    asked = roll_back(world.staging, reason="It fails.", artifact="payments-api", by=world.priya)
+    back = world.deployed(asked)
+    assert (back.release, rolled_back()) == (good.release, [bad])
+    assert Story.of(bad.number, world.priya).parts.taken_back_by == back.number
+    assert Story.of(back.number, world.priya).parts.takes_back == bad.number
+
+
+def test_restoring_one_artifact_rolls_no_other_back_and_pins_nothing(world):
+    approved, _ = shipped(world, "payments-api"), shipped(world, "worker")
+    world.deployed(world.request(approved.release, kind="rollback"))
+    assert (rolled_back(), pin_of(world.staging)) == ([], None)
+
+
+def test_what_was_restored_and_then_rolled_back_is_rolled_back_from_its_first_arrival(world):
+    _, bad = shipped(world, "payments-api"), shipped(world, "payments-api")
+    restored = world.deployed(world.request(bad.release, kind="rollback"))
+    world.deployed(roll_back(world.staging, reason="It fails.", by=world.priya))
+    assert rolled_back() == [bad, restored]
