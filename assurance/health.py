@@ -1,18 +1,16 @@
-"""How the log is: a page for people, numbers for machines."""
+"""How the log is, for people."""
 
 from http import HTTPStatus
 from typing import Any, Final
 
 from django.contrib import messages
 from django.contrib.auth.decorators import login_required
-from django.db import DatabaseError
 from django.http import Http404, HttpRequest, HttpResponse
 from django.shortcuts import redirect, render
 from django.views.decorators.cache import never_cache
 from django.views.decorators.http import require_POST, require_safe
 
 from assurance.actions.ask_verification import MayNotAsk, ask_verification, is_asked_for
-from assurance.metrics import CONTENT_TYPE, exposition, may_read
 from assurance.reconciliation import reconcile
 from audit.completeness.alarms import open_alarms
 from audit.completeness.models import VerificationRun, WitnessStanding
@@ -84,19 +82,3 @@ def _verifying() -> dict[str, Any]:
         "progress": progress(),
         "last": VerificationRun.objects.order_by("-pk").first(),
     }
-
-
-@require_safe
-@never_cache
-def metrics(request: HttpRequest) -> HttpResponse:
-    """``/metrics``: for a caller with METRICS_TOKEN, or on the same machine. Others find nothing here."""
-    if not may_read(request):
-        raise Http404
-    try:
-        return HttpResponse(exposition(), content_type=CONTENT_TYPE)
-    except DatabaseError:
-        return HttpResponse(
-            "# The database does not answer.\n",
-            status=HTTPStatus.SERVICE_UNAVAILABLE,
-            content_type=CONTENT_TYPE,
-        )

@@ -2,7 +2,8 @@
 
 import ipaddress
 import secrets
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from itertools import chain
 from typing import Final
 
 from django.conf import settings
@@ -37,15 +38,15 @@ def may_read(request: HttpRequest) -> bool:
         return False
 
 
-def exposition() -> str:
-    """Return all of it.
+def exposition(more: Iterable[Sample]) -> str:
+    """Return all of it, and then what the caller knows.
 
     Raises:
         DatabaseError: the database does not answer.
     """
     lines: list[str] = []
     said: set[str] = set()
-    for sample in _samples():
+    for sample in chain(_samples(), more):
         if sample.name not in said:
             said.add(sample.name)
             lines += [
@@ -68,7 +69,7 @@ def _samples() -> Iterator[Sample]:
         labels = f'kind="{kind}"'
         yield Sample("audit_alarms", "Open alarms.", open_ones.get(kind, 0), labels)
     for standing in WitnessStanding.objects.order_by("label"):
-        labels = f'witness="{_escaped(standing.label)}"'
+        labels = f'witness="{label_value(standing.label)}"'
         yield Sample("audit_witness_size", "Entries a witness cosigned.", standing.size, labels)
         trouble = float(bool(standing.trouble))
         yield Sample("audit_witness_trouble", "1 if it did not cosign.", trouble, labels)
@@ -140,5 +141,6 @@ def _streams() -> Iterator[Sample]:
         yield Sample("audit_stream_paused", about, float(each.is_paused), labels)
 
 
-def _escaped(text: str) -> str:
+def label_value(text: str) -> str:
+    """Return any text as it may stand between the quotes of a label."""
     return text.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")

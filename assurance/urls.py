@@ -42,7 +42,6 @@ urlpatterns: list[URLPattern | URLResolver] = [
     ),
     path("audit/at/", moment.MomentsPage.as_view(), name="moments"),
     path("delivery/", DeliveryPage.as_view(), name="delivery"),
-    path("metrics", health.metrics, name="metrics"),
     path("audit/", views.events, name="events"),
     path("audit/health/", health.health, name="health"),
     path("audit/health/verify/", health.verify, name="verify"),

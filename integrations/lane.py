@@ -39,8 +39,11 @@ class Lane(models.Model):
 
     @classmethod
     def rested(cls) -> Q:
-        """Return the condition that it may be called again."""
-        return Q(not_before=None) | Q(not_before__lte=timezone.now())
+        """Return the condition that it may be called again, also after the clock was set back."""
+        now = timezone.now()
+        return (
+            Q(not_before=None) | Q(not_before__lte=now) | Q(failures=0, not_before__gt=now + LEASE)
+        )
 
     @classmethod
     @transaction.atomic(durable=True)

@@ -15,6 +15,7 @@ from typing import Final
 from django.db import DatabaseError, close_old_connections, connection
 
 from audit.origin import Origin, coming_from
+from catalog.heartbeats import SILENT_AFTER, send_heartbeat
 from integrations.errands import Errand, errands
 
 INTERVAL: Final = 0.5
@@ -38,6 +39,8 @@ class Notifier:
 
     def run(self) -> None:
         """Go round."""
+        # In a thread of its own: a cache that hangs holds up no message.
+        threading.Thread(target=self._show_life, name="heartbeat", daemon=True).start()
         with ThreadPoolExecutor(THREADS, thread_name_prefix="notify") as threads:
             while not self.stopping.is_set():
                 close_old_connections()
@@ -51,6 +54,11 @@ class Notifier:
             errand.look()
             for pk in errand.due():
                 self._do(errand, pk)
+
+    def _show_life(self) -> None:
+        while not self.stopping.is_set():
+            send_heartbeat("notifier")
+            self.stopping.wait(SILENT_AFTER / 4)
 
     def _round(self, errand: Errand, threads: ThreadPoolExecutor) -> None:
         try:

@@ -10,3 +10,5 @@ class PortalEvent(EventName):
         "portal.demo_loaded",
         "{actor} loaded the demo: everything before this entry is an invented history.",
     )
+    BACKED_UP = "portal.backed_up", "The operator's job says that a backup was made."
+    BACKUP_FAILED = "portal.backup_failed", "The operator's job says that a backup failed."

@@ -102,6 +102,7 @@ app.conf.update(
             "task": "catalog.stop_latecomers",
             "schedule": 30.0,
         },
+        "signs of life of the schedule itself": {"task": "portal.heartbeat", "schedule": 15.0},
         "kept answers that nobody repeats any more": {
             "task": "portal.forget_idempotency_keys",
             "schedule": 600.0,

@@ -28,6 +28,7 @@ REQUEST = "change-requests/<change_request:number>/"
 urlpatterns: list[URLPattern | URLResolver] = [
     path("livez", health.alive, name="livez"),
     path("readyz", health.ready, name="readyz"),
+    path("metrics", system.metrics, name="metrics"),
     path("", inbox.InboxPage.as_view(), name="inbox"),
     path("after-restore/", after_restore.AfterRestorePage.as_view(), name="after-restore"),
     path(

@@ -31,3 +31,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.destination }} lacks entries of the audit log that are {{ $value | humanizeDuration }} old."
+      - alert: GatehousePartInTrouble
+        expr: gatehouse_part_trouble == 2
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.group }}: {{ $labels.part }} is in trouble; /system/ says why, and what to do."

@@ -344,6 +344,9 @@ CHECKPOINT_S3_LOCK_DAYS = env_int("CHECKPOINT_S3_LOCK_DAYS", default=400, least=
 METRICS_TOKEN = env_str("METRICS_TOKEN", default="")
 # Further catalogues of controls (docs/compliance.md).
 CONTROLS_DIR = env_str("CONTROLS_DIR", default="")
+
+# After so long without `manage.py note_backup` a backup is overdue; 0: they are watched elsewhere.
+BACKUP_MAX_AGE_HOURS = env_int("BACKUP_MAX_AGE_HOURS", default=26, least=0)
 # Evidence packs. Where one lies while it is put together: it may be large, and /tmp may be memory.
 PACK_SCRATCH = env_str("PACK_SCRATCH", default=PACKS_ROOT)
 PACK_KEY_FILE = env_str("PACK_KEY_FILE", default=str(BASE_DIR / ".gatehouse" / "pack-key"))

@@ -1,17 +1,26 @@
 """How the portal itself is: for those who look after it."""
 
+from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Any
+from http import HTTPStatus
+from typing import Any, Final
 
 import structlog
-from django.http import Http404
+from django.db import DatabaseError
+from django.http import Http404, HttpRequest, HttpResponse
+from django.views.decorators.cache import never_cache
+from django.views.decorators.http import require_safe
 
+from assurance.metrics import CONTENT_TYPE, exposition, label_value, may_read
+from assurance.sample import Sample
 from catalog.permissions import administers
 from catalog.views.page import Page
 from portal.system.part import Group, How, Part
 from portal.system.registry import known_groups
 
 log = structlog.get_logger(__name__)
+
+_TROUBLE: Final = {How.GOOD: 0, How.UNKNOWN: 1, How.BAD: 2}
 
 
 @dataclass(frozen=True)
@@ -34,6 +43,35 @@ class SystemPage(Page):
         seen = [_look_at(group) for group in known_groups()]
         troubles = sum(part.how != How.GOOD for each in seen for part in each.parts)
         return {"seen": seen, "troubles": troubles}
+
+
+@require_safe
+@never_cache
+def metrics(request: HttpRequest) -> HttpResponse:
+    """``/metrics``: for a caller with METRICS_TOKEN, or on the same machine. Others find nothing here."""
+    if not may_read(request):
+        raise Http404
+    try:
+        return HttpResponse(exposition(_samples()), content_type=CONTENT_TYPE)
+    except DatabaseError:
+        return HttpResponse(
+            "# The database does not answer.\n",
+            status=HTTPStatus.SERVICE_UNAVAILABLE,
+            content_type=CONTENT_TYPE,
+        )
+
+
+def _samples() -> Iterator[Sample]:
+    """Yield what the page shows. Parts of one name are one series, as bad as the worst."""
+    for group in known_groups():
+        values: dict[str, int] = {}
+        for part in _look_at(group).parts:
+            values[part.name] = max(values.get(part.name, 0), _TROUBLE[part.how])
+        for name, value in values.items():
+            labels = f'group="{label_value(group.title)}",part="{label_value(name)}"'
+            yield Sample(
+                "gatehouse_part_trouble", "0 works, 1 not known, 2 in trouble.", value, labels
+            )
 
 
 def _look_at(group: Group) -> Seen:

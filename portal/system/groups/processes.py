@@ -5,6 +5,7 @@ from typing import Final
 
 from django.utils import timezone
 
+from catalog.heartbeats import is_alive
 from deployments.models import Watcher
 from portal.health import OK, PARTS
 from portal.system.part import Group, How, Part
@@ -27,13 +28,20 @@ def _parts() -> Iterator[Part]:
             sentence = f"{said[:1].upper()}{said[1:]}."
             yield Part(name=name.capitalize(), how=How.BAD, sentence=sentence, next_step=_NEXT)
     watches = Watcher.objects.filter(lease_until__gt=timezone.now()).exists()
-    yield Part(
-        name="Watcher",
-        how=How.GOOD if watches else How.BAD,
-        sentence="Sees what runs on the clusters."
-        if watches
-        else "It does not run, so nobody looks.",
-        next_step="" if watches else _NEXT,
+    yield _by_its_word("Watcher", "Sees what runs on the clusters.", runs=watches)
+    yield _by_its_word(
+        "Beat", "Begins what is scheduled, and what was left lying.", runs=is_alive("beat")
+    )
+    yield _by_its_word(
+        "Notifier", "Sends messages, and answers CI systems.", runs=is_alive("notifier")
+    )
+
+
+def _by_its_word(name: str, does: str, *, runs: bool) -> Part:
+    if runs:
+        return Part(name=name, how=How.GOOD, sentence=does)
+    return Part(
+        name=name, how=How.BAD, sentence=f"{does} It gives no sign of life.", next_step=_NEXT
     )
 
 

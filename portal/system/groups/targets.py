@@ -10,7 +10,6 @@ from deployments.models import Cluster, Target, TargetAnswer
 from deployments.observation.present import NO_WATCHER, NOT_YET, seen_in
 from portal.system.part import Group, How, Part
 
-MOST: Final = 500
 _NO_TROUBLE: Final = ("", NOT_YET, NO_WATCHER)
 """What the cluster is not to blame for."""
 
@@ -20,7 +19,7 @@ def _parts() -> Iterator[Part]:
         cluster__isnull=False, environment__retired_at=None
     ).select_related("environment__project", "last_test")
     by_cluster = defaultdict(list)
-    for target in targets[:MOST]:
+    for target in targets:
         by_cluster[target.cluster_id].append(target)
     seen = seen_in(each.environment_id for found in by_cluster.values() for each in found)
     for cluster in Cluster.objects.all():
