@@ -164,6 +164,12 @@ def widget(field: forms.BoundField) -> SafeString:
     return field.as_widget(attrs={"class": _control_class(field)})
 
 
+@register.simple_tag
+def initial_value(field: forms.BoundField) -> SafeString:
+    """Send along what a field began with, so that its form knows whether somebody changed it."""
+    return field.as_hidden(only_initial=True)
+
+
 @register.filter
 def is_choice_box(field: forms.BoundField) -> bool:
     """Whether the label belongs after the control, as with a single checkbox."""

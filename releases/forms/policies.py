@@ -14,6 +14,7 @@ from catalog.errors import InvalidInput
 from catalog.models import Environment, Role
 from catalog.permissions import Permission
 from releases.forms.policy_draft import SIGNED, rule_of
+from releases.forms.policy_times import TimesForm
 from releases.models import PolicyVersion
 from releases.parsers.errors import EvidenceRejected
 from releases.parsers.known import kinds_to_send
@@ -63,6 +64,15 @@ class DocumentForm(forms.Form):
             attrs={"rows": 32, "class": "gh-mono gh-editor", "spellcheck": "false", "wrap": "off"}
         ),
     )
+
+    def clean(self) -> None:
+        """Take into the document what was changed in the form beside it."""
+        document = self.cleaned_data.get("document")
+        if isinstance(document, dict):
+            try:
+                self.cleaned_data["document"] = TimesForm(self.data).put_into(document)
+            except InvalidInput as error:
+                raise forms.ValidationError(error.sentence) from None
 
     def clean_document(self) -> Any:
         """Return the document; what is no JSON is said with line and column."""

@@ -14,10 +14,15 @@ from catalog.models import Environment
 from catalog.zones import in_words
 from releases.eligibility import Approvers, holders_at
 from releases.policy_document import ApprovalRule, Policy
-from releases.policy_document.in_words import gates_in_words, requires_in_words, who_signs
+from releases.policy_document.in_words import (
+    gates_in_words,
+    lifetimes_in_words,
+    requires_in_words,
+    who_signs,
+)
 from releases.quorum import Rule, could_ever_be_met
 
-_ITSELF: Final = frozenset({"gates", "approvals"})
+_LISTS: Final = frozenset({"gates", "approvals"})
 """Members that are lists themselves; the others hold their rules in ``approvals``."""
 _BEFORE: Final = "Verified elsewhere before"
 
@@ -105,6 +110,12 @@ def _present(there: Approvers, rules: Sequence[ApprovalRule], now: datetime) -> 
     return [replace(rule, eligible=rule.eligible - away) for rule in there.quorum_rules(rules)]
 
 
+def times_in(policy: Policy) -> list[str]:
+    """Return how long things last, in sentences."""
+    hours = policy.emergency.review_within_hours
+    return [*lifetimes_in_words(policy), f"An emergency change is reviewed within {hours} h."]
+
+
 def without(document: Any, asked: str) -> tuple[Any, str]:
     """Return the document without one of the things that it asks for, and what that was.
 
@@ -119,7 +130,7 @@ def without(document: Any, asked: str) -> tuple[Any, str]:
     if place not in map(str, range(len(rules))):
         raise InvalidInput("The document does not ask for that.")
     gone = rules.pop(int(place))
-    if not rules and member not in _ITSELF:
+    if not rules and member not in _LISTS:
         # An empty list would mean that nobody is asked. Without it the rules of every change hold.
         del left[member]["approvals"]
         if member == "rollback" and left.pop(member):
@@ -138,7 +149,7 @@ def rule_of(gate: Mapping[str, Any]) -> str:
 def _rules_at(document: Mapping[str, Any], member: str) -> list[Any]:
     """Return the gates, or the approval rules of some kind of change; the very list, to be changed."""
     found = document.get(member)
-    if member not in _ITSELF and isinstance(found, dict):
+    if member not in _LISTS and isinstance(found, dict):
         found = found.get("approvals")
     return found if isinstance(found, list) else []
 

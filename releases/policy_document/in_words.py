@@ -105,12 +105,18 @@ def in_short(policy: Policy, kind: str) -> str:
 
 def duties_in_words(policy: Policy) -> list[str]:
     """Return who may not sign, and how long signatures and requests last."""
-    sentences = [
+    return [
         _NEVER_ONES_OWN,
         "As long as nobody knows who wrote an item, nobody may sign."
         if policy.unknown_authors == UnknownAuthors.BLOCK
         else "If nobody knows who wrote an item, whoever holds the role may sign nevertheless.",
+        *lifetimes_in_words(policy),
     ]
+
+
+def lifetimes_in_words(policy: Policy) -> list[str]:
+    """Return how long signatures and requests last."""
+    sentences = []
     if policy.approval_ttl_hours:
         sentences.append(f"An approval runs out after {_hours(policy.approval_ttl_hours)}.")
     if policy.request_ttl_hours:

@@ -56,6 +56,7 @@ class NewPeriod(FormPage):
         return {
             **first_values(on=day_asked(self.request)),
             "projects": [project.pk for project in chosen],
+            **({"tiers": tiers} if (tiers := self.request.GET.getlist("tier")) else {}),
         }
 
     def context(self) -> dict[str, Any]:

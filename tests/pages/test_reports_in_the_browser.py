@@ -7,8 +7,9 @@ from django.test import Client
 from playwright.sync_api import expect
 
 from releases.actions.trust_signer import trust_signer
+from releases.models import PolicyVersion
 from tests import factories
-from tests.pages.world import FAILED, PASSED
+from tests.pages.world import FAILED, PASSED, POLICY
 from tests.releases.signing import KeySigner, statement
 from tests.support.browser import axe_violations
 
@@ -77,3 +78,25 @@ def test_names_of_facts_are_offered_while_a_gate_is_written(shared_world, page, 
     editor.fill('{"schema": "gatehouse.policy/v1", "gates": [], "approvals": []}')
     page.get_by_text("a change goes on as soon as the gates let it through").wait_for()
     assert axe_violations(page) == []
+
+
+def test_times_are_set_without_json_and_what_was_typed_as_json_stays(
+    shared_world, page, live_server
+):
+    signed_in(page, live_server, factories.admin().username)
+    page.goto("/policies/payments-standard/edit/")
+    editor = page.get_by_role("textbox", name="Document")
+    editor.fill(json.dumps({**POLICY, "request_ttl_hours": 100}))
+    page.get_by_text("Where it ran before, and how long things last").click()
+    page.get_by_label("Verified before in").fill("Testing; staging")
+    page.get_by_label("a signature runs out").fill("-1")
+    page.get_by_role("button", name="Save as a draft").click()
+    expect(page.locator("#draft")).to_contain_text("Hours after which a signature runs out: ")
+    page.get_by_label("a signature runs out").fill("5")
+    expect(page.locator("#draft")).to_contain_text("An approval runs out after 5 hours")
+    assert axe_violations(page) == []
+    page.get_by_role("button", name="Save as a draft").click()
+    page.wait_for_url(lambda url: "edit" not in url)
+    times = {"request_ttl_hours": 100, "approval_ttl_hours": 5}
+    before = {"requires": {"verified_in": ["testing", "staging"]}}
+    assert PolicyVersion.objects.get(state="draft").document == POLICY | times | before
