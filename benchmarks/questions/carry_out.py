@@ -44,7 +44,11 @@ def _ground(machine: Machine) -> Ground:
     port = free_port()
     cluster = [sys.executable, "-m", "devkit.sandbox_cluster", "--port", str(port)]
     machine.spawn("cluster", [*cluster, "--start-delay", "0.05"])
-    machine.spawn("worker", machine.command("worker", port), **machine.environment())
+    machine.spawn(
+        "worker",
+        machine.command("worker", port),
+        **machine.environment(CARRY_OUT_STEADY_SECONDS="0"),
+    )
     ground = Ground.make()
     ground.policy("security-signs", approvals=_APPROVALS)
     api = Api(f"http://127.0.0.1:{port}")
@@ -76,6 +80,7 @@ def _applied_after(ground: Ground, number: int) -> float:
         by=factories.admin(),
     )
     request = submit(release, ground.staging, reason="measured", by=factories.person("priya"))
+    _until(lambda: ChangeRequest.objects.filter(pk=request.pk).exclude(state="checking").exists())
     request.refresh_from_db()
     assert request.statement is not None, request.blocking
     digest = request.statement.digest

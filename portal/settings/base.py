@@ -207,33 +207,8 @@ STORAGES["packs"] = {
     },
 }
 EVIDENCE_MAX_BYTES = env_int("EVIDENCE_MAX_BYTES", default=32 * 1024 * 1024)
-EVIDENCE_PARSERS = {
-    "ansible": "releases.parsers.ansible.Ansible",
-    "api_changes": "releases.parsers.api_changes.ApiChanges",
-    "config_checks": "releases.parsers.config_checks.ConfigChecks",
-    "coverage": "releases.parsers.coverage.Coverage",
-    "datasets": "releases.parsers.datasets.DatasetsParser",
-    "dvc": "releases.parsers.dvc.DvcParser",
-    "evidently": "releases.parsers.evidently.EvidentlyParser",
-    "fairness": "releases.parsers.fairness.FairnessParser",
-    "great_expectations": "releases.parsers.great_expectations.GreatExpectationsParser",
-    "image_index": "releases.parsers.image_index.ImageIndex",
-    "junit": "releases.parsers.junit.JUnitParser",
-    "llm_eval": "releases.parsers.llm_eval.LlmEvaluation",
-    "load": "releases.parsers.load.LoadTest",
-    "manifest_diff": "releases.parsers.manifest_diff.ManifestDiff",
-    "metrics": "releases.parsers.metrics.MetricsParser",
-    "model_tests": "releases.parsers.model_tests.ModelTests",
-    "plan": "releases.parsers.plan.Plan",
-    "provenance": "releases.parsers.provenance.Provenance",
-    "quality_gate": "releases.parsers.quality_gate.QualityGate",
-    "sarif": "releases.parsers.sarif.SarifParser",
-    "sbom": "releases.parsers.sbom.Sbom",
-    "scorecard": "releases.parsers.scorecard.Scorecard",
-    "vex": "releases.parsers.vex.Vex",
-    "vulnerabilities": "releases.parsers.vulnerabilities.Vulnerabilities",
-    "web_quality": "releases.parsers.web_quality.WebQuality",
-}
+# Kinds of evidence beside the built-in ones, or in their place: kind → dotted path.
+EVIDENCE_PARSERS: dict[str, str] = {}
 DATA_UPLOAD_MAX_MEMORY_SIZE = 2 * 1024 * 1024
 # A model card has up to 300 rows of each kind, and every row has a box per column.
 DATA_UPLOAD_MAX_NUMBER_FIELDS = 8000

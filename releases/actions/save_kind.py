@@ -16,6 +16,7 @@ from releases.canonical import NotCanonical, digest_of
 from releases.models import CustomKind
 from releases.parsers.custom import Custom, NoDefinition
 from releases.parsers.errors import EvidenceRejected
+from releases.parsers.known import parser_paths
 from releases.parsers.port import Parsed
 
 MOST_EXAMPLES: Final = 5
@@ -66,7 +67,7 @@ def try_kind(definition: Any, examples: Sequence[str]) -> list[Parsed]:
         raise InvalidInput.of("definition", str(error)) from None
     except NotCanonical as error:
         raise InvalidInput.of("definition", f"{error.path}: {error.sentence}") from None
-    if kind.kind in settings.EVIDENCE_PARSERS:
+    if kind.kind in parser_paths():
         raise InvalidInput.of("definition", f"name: {kind.kind} is a kind that is there already.")
     if not 0 < len(examples) <= MOST_EXAMPLES:
         raise InvalidInput.of("examples", f"Try it with 1 to {MOST_EXAMPLES} reports.")

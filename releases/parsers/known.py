@@ -1,11 +1,14 @@
-"""The kinds of evidence that the settings name, and what is said of any other."""
+"""Finds the kinds of evidence: a file beside this one is one when it has a ``Kind`` of its own name."""
 
 from collections.abc import Callable, Mapping
-from functools import lru_cache
+from functools import cache, lru_cache
+from importlib import import_module
+from pkgutil import iter_modules
 from typing import Final
 
 from django.conf import settings
 
+from releases import parsers
 from releases.parsers.kind import Kind, OtherKind
 from releases.parsers.model_card import ImportedCard
 from releases.parsers.registry import ParserRegistry
@@ -18,13 +21,29 @@ _elsewhere: list[Callable[[str], Kind | None]] = []
 
 
 def look_elsewhere(find: Callable[[str], Kind | None]) -> None:
-    """Let kinds that the settings do not name be found, such as those made on a page."""
+    """Let further kinds be found, such as those made on a page."""
     _elsewhere.append(find)
 
 
+def parser_paths() -> Mapping[str, str]:
+    """Return kind → dotted path: the built-in ones, and what the operator added or replaced."""
+    return {**_built_in(), **settings.EVIDENCE_PARSERS}
+
+
+@cache
+def _built_in() -> Mapping[str, str]:
+    names = [each.name for each in iter_modules(parsers.__path__) if each.name not in _MADE_HERE]
+    return {
+        name: f"{each.__module__}.{each.__name__}"
+        for name in names
+        for each in vars(import_module(f"{parsers.__name__}.{name}")).values()
+        if type(each) is type(Kind) and issubclass(each, Kind) and vars(each).get("kind") == name
+    }
+
+
 def kinds_to_send() -> tuple[Kind, ...]:
-    """Return the kinds of the settings, as which reports may be sent."""
-    return tuple(kind_named(name) for name in settings.EVIDENCE_PARSERS)
+    """Return the kinds that are code, as which reports may be sent."""
+    return tuple(kind_named(name) for name in parser_paths())
 
 
 def kinds_naming_flaws() -> tuple[Kind, ...]:
@@ -34,12 +53,12 @@ def kinds_naming_flaws() -> tuple[Kind, ...]:
 
 def kind_to_send(name: str) -> Kind:
     """Return the kind; raise EvidenceRejected where there is none of that name."""
-    return _known(name, settings.EVIDENCE_PARSERS.get(name))
+    return _known(name, parser_paths().get(name))
 
 
 def kind_named(name: str) -> Kind:
     """Return the kind, also one that nobody reads any more."""
-    if name in settings.EVIDENCE_PARSERS:
+    if name in parser_paths():
         return kind_to_send(name)
     found = (find(name) for find in _elsewhere)
     return _MADE_HERE.get(name) or next(filter(None, found), None) or OtherKind(name)
@@ -48,5 +67,5 @@ def kind_named(name: str) -> Kind:
 @lru_cache
 def _known(name: str, _path: str | None) -> Kind:
     """Keep the kind for as long as the settings name the same path for it."""
-    parser = ParserRegistry(settings.EVIDENCE_PARSERS).get(name)
+    parser = ParserRegistry(parser_paths()).get(name)
     return parser if isinstance(parser, Kind) else OtherKind(name, parser)

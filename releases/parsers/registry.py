@@ -17,7 +17,7 @@ class BrokenRegistry(RuntimeError):
 class ParserRegistry:
     """The parsers that `paths` (kind → `package.module.ClassName`) names.
 
-    Give it `settings.EVIDENCE_PARSERS`. A kind that is not in the mapping is refused.
+    A kind that is not in the mapping is refused.
     """
 
     def __init__(self, paths: Mapping[str, str]) -> None:
