@@ -35,6 +35,8 @@ from releases.states import ChangeRequestState
 
 TIME_TO_PUT_BACK = timedelta(minutes=5)
 """However little of the attempt's time is left."""
+UNBOUND_SHOWN_FOR = 20
+"""Deployments after which an artifact that the target binds no more is not said to run there."""
 
 
 def succeed(deployment: Deployment, *, what: str) -> None:
@@ -60,9 +62,11 @@ def _mark_replaced(deployment: Deployment) -> None:
     """Mark those of which nothing is left there. One that somebody has locked is marked the next time."""
     place = deployment.environment_id
     bindings = WorkloadBinding.objects.filter(target__environment=place)
-    in_effect = deployments_in_effect(
-        place, bound=set(bindings.values_list("artifact__name", flat=True))
-    )
+    bound = set(bindings.values_list("artifact__name", flat=True))
+    arrived = Deployment.objects.filter(environment=place, state=DeploymentState.SUCCEEDED)
+    newest = list(arrived.values_list("pk", flat=True)[:UNBOUND_SHOWN_FOR])
+    since = newest[-1] if len(newest) == UNBOUND_SHOWN_FOR else 0
+    in_effect = deployments_in_effect(place, bound=bound, since=since)
     earlier = Deployment.objects.filter(environment=place, replaced_by=None, pk__lt=deployment.pk)
     replaced = earlier.exclude(pk__in=in_effect).select_for_update(skip_locked=True, no_key=True)
     Deployment.objects.filter(pk__in=list(replaced.values_list("pk", flat=True))).update(

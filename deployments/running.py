@@ -207,18 +207,19 @@ def newest_in(environments: Iterable[int]) -> dict[int, tuple[str, int]]:
     return {environment: (release or "", findings) for environment, release, findings in rows}
 
 
-def deployments_in_effect(environment_id: int, *, bound: Collection[str]) -> set[int]:
+def deployments_in_effect(environment_id: int, *, bound: Collection[str], since: int) -> set[int]:
     """Return the deployments from which one learns what runs there now.
 
     Args:
-        bound: the artifacts that the target binds, if it binds any. Of the others it looks after none.
+        bound: the artifacts that the target binds, if it binds any.
+        since: a deployment. What is not bound, and came last before that one, has been given up.
     """
     items = _items([environment_id], None)
     found = {item.deployment for item in items[:1]}
     carried: set[str | None] = set()
     settled: set[str | None] = set()
     for item in items:
-        if bound and item.artifact not in bound:
+        if bound and item.artifact not in bound and item.deployment < since:
             continue
         if item.arrived and item.is_carried and item.artifact not in carried:
             carried.add(item.artifact)

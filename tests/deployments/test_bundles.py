@@ -56,6 +56,16 @@ def test_as_it_was_names_the_model_that_a_later_image_left_serving(bundle):
     assert {each.version.artifact.name for each in found.runs} == {"payments-api", "fraud-model"}
 
 
+def test_what_is_bound_no_more_is_left_out_after_some_deployments(bundle, monkeypatch):
+    monkeypatch.setattr("deployments.endings.UNBOUND_SHOWN_FOR", 1)
+    put_there(bundle)
+    run(bundle.request(bundle.version()))
+    assert "fraud-model" in runs_in(bundle.staging.pk).by_artifact
+    remove_binding(bundle.staging.target.bindings.get(workload="fraud"), by=bundle.oskar)
+    run(bundle.request(bundle.version()))
+    assert set(runs_in(bundle.staging.pk).by_artifact) == {"payments-api"}
+
+
 def test_an_image_alone_leaves_the_model_of_the_bundle_where_it_is(bundle, api):
     _, model = put_there(bundle)
     image = bundle.version()

@@ -90,7 +90,7 @@ def test_a_certificate_that_ends_soon_is_named_also_inside_a_kubeconfig(db, sett
 def test_a_machines_token_that_ends_soon_is_named_unless_it_was_meant_to_be_short(
     world, days_old, named
 ):
-    create_service_account(world.project, name="builder", by=factories.admin())
+    create_service_account(world.project, username="builder", by=factories.admin())
     call_command("issue_token", "builder")
     now = timezone.now()
     ApiToken.objects.update(
