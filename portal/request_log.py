@@ -13,8 +13,8 @@ from django.utils.functional import SimpleLazyObject
 from django_structlog.middlewares import RequestMiddleware
 
 STARTED: Final = "_started_at"
-POLLED: Final = ("/verdict/", "/livez", "/readyz")
-"""How addresses end that machines ask every few seconds: answered well, that is no news."""
+POLLED: Final = ("/verdict/", "/inbox/", "/livez", "/readyz")
+"""How addresses end that machines and open pages ask every few seconds: answered well, that is no news."""
 _SECRET: Final = re.compile(r"/calendar/[^/?]+\.ics")
 
 _log: Final = logging.getLogger("django_structlog")

@@ -1,7 +1,9 @@
 """A change request as one row of a list, the same in the inbox, on a project's page and in lists."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime
+from functools import lru_cache
 from typing import Any, Final, NamedTuple, Self
 
 import orjson
@@ -12,6 +14,7 @@ from django.urls import reverse
 
 from catalog.models import User
 from catalog.models.user import UserKind
+from catalog.statement import rows_of
 from releases.models import ChangeRequest
 from releases.states import ChangeRequestState
 
@@ -25,7 +28,7 @@ SELECT cr.number, cr.state, cr.kind, cr.requested_at, cr.blocking, cr.rules,
     r.version, p.name, p.risk_tier, e.name,
     coalesce(nullif(u.full_name, ''), nullif(btrim(u.first_name || ' ' || u.last_name), ''), u.username),
     u.kind, cr.held_until
-FROM unnest(ARRAY({chosen})) WITH ORDINALITY AS chosen (number, place)
+FROM unnest({chosen}) WITH ORDINALITY AS chosen (number, place)
 JOIN releases_changerequest cr ON cr.number = chosen.number
 JOIN catalog_project p ON p.id = cr.project_id
 JOIN catalog_environment e ON e.id = cr.environment_id
@@ -79,8 +82,16 @@ def listed(requests: "QuerySet[ChangeRequest]") -> list[Listed]:
     except EmptyResultSet:
         return []
     with connection.cursor() as cursor:
-        cursor.execute(_LISTED.format(chosen=chosen), parameters)
-        rows = cursor.fetchall()
+        cursor.execute(_LISTED.format(chosen=f"ARRAY({chosen})"), parameters)
+        return _as_listed(cursor.fetchall())
+
+
+def listed_by_number(numbers: Iterable[int]) -> list[Listed]:
+    """Read the same of these, in their order; one query."""
+    return _as_listed(rows_of(_LISTED.format(chosen="%s::bigint[]"), [list(numbers)]))
+
+
+def _as_listed(rows: Iterable[tuple[Any, ...]]) -> list[Listed]:
     return [
         Listed._make((*row[:4], orjson.loads(row[4]), orjson.loads(row[5]), *row[6:]))
         for row in rows
@@ -134,6 +145,7 @@ def row_of(
     )
 
 
+@lru_cache(maxsize=4096)
 def address_of(number: int) -> str:
     """Return the page of a change request."""
     return reverse("portal:change-request", args=[number])

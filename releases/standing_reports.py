@@ -7,9 +7,10 @@ from datetime import datetime, timedelta
 from functools import cached_property
 from typing import Any, Final
 
-from django.db.models import Q
+from django.db.models import Q, QuerySet
 from django.utils import timezone
 
+from catalog.prepared_query import PreparedQuery, among
 from releases.gates import EvidenceSeen, Gate
 from releases.models import ChangeRequest, Evidence, NamedBy, ReleaseItem, ReportRun
 from releases.outcomes import EvidenceOutcome
@@ -150,6 +151,13 @@ def together(rows: Sequence[Evidence]) -> Sequence[Parsed]:
     return kind_named(rows[0].kind).together(said) if len(said) > 1 else said
 
 
+@PreparedQuery
+def _counting() -> QuerySet[Evidence]:
+    return Evidence.objects.counting().filter(
+        among("artifact_version", "versions"), among("kind", "kinds")
+    )
+
+
 def merged_reports(
     versions: Collection[int], kinds: Collection[str]
 ) -> Mapping[tuple[int, str], Parsed]:
@@ -160,7 +168,7 @@ def merged_reports(
     """
     now = timezone.now()
     said: dict[tuple[int, str], list[Parsed]] = defaultdict(list)
-    for row in Evidence.objects.counting().filter(artifact_version__in=versions, kind__in=kinds):
+    for row in _counting(versions=list(versions), kinds=list(kinds)):
         has_run_out = row.valid_until is not None and row.valid_until <= now
         if row.artifact_version_id and not (has_run_out and kind_named(row.kind).excuses_others):
             said[row.artifact_version_id, row.kind].append(said_by(row))

@@ -7,7 +7,7 @@ nothing that is kept can be out of date. A builtin of every template (settings.T
 
 from collections.abc import Iterator
 from dataclasses import fields, is_dataclass
-from datetime import date
+from datetime import date, datetime
 from typing import Any, Final
 
 from django import template
@@ -23,9 +23,9 @@ register = template.Library()
 KEPT: Final = frozenset(
     f"components/{name}.html"
     for name in (
-        "account_menu", "avatar", "badge", "copy_button", "diff_table", "diff_value", "digest", "field",
-        "fields", "gate_row", "main_menu", "notice", "passage", "person", "phases", "request_row", "rule_row",
-        "signature", "state_badge", "time", "timeline_entry",
+        "account_menu", "avatar", "badge", "breadcrumbs", "copy_button", "diff_table", "diff_value", "digest",
+        "field", "fields", "gate_row", "main_menu", "notice", "passage", "person", "phases", "request_row",
+        "rule_row", "signature", "state_badge", "tabs", "time", "timeline_entry",
     )
 )  # fmt: skip
 """Components that show their values, in the reader's time zone, and nothing else: neither who looks, nor what
@@ -38,6 +38,7 @@ LONGEST: Final = 40_000
 """Characters of a piece that is kept: a choice of hundreds of projects is, a table of as many rows is not."""
 
 _ATOMS: Final = (str, int, date, type(None))
+_PLAIN: Final = frozenset({str, int, bool, datetime, type(None)})
 _drawn: dict[tuple[Any, ...], SafeString] = {}
 _fields: dict[type, tuple[str, ...]] = {}
 
@@ -104,8 +105,10 @@ def identity_of(value: Any) -> Iterator[Any]:
         yield value.name
         yield from identity_of(value.form)
         return
-    for name in _fields_of(kind):
-        yield from identity_of(getattr(value, name))
+    members = tuple(map(value.__getattribute__, _fields_of(kind)))
+    kinds = tuple(map(type, members))
+    # Most rows are made of atoms alone, and a page has dozens.
+    yield from (kinds, members) if _PLAIN.issuperset(kinds) else identity_of(members)
 
 
 def _identity_of_form(form: BaseForm) -> Iterator[Any]:

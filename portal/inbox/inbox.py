@@ -4,21 +4,18 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any, Final
 
-from django.db import connection
-
 from catalog.models import User
 from catalog.statement import rows_of
 from portal.inbox.registry import known_sections
 from portal.inbox.section import MINE, REQUEST_ROW, Section
-from releases.models import ChangeRequest
-from releases.rows import listed, row_of
+from releases.rows import listed_by_number, row_of
 from releases.seen import parameters_of
 
 # One more than is shown says whether there are more.
 _CHOSEN: Final = """(
     SELECT json_agg(json_build_array(number, about)) FROM (
         SELECT cr.number, {about} AS about {visible}
-        ORDER BY {order} LIMIT {most} + 1 OFFSET %(page)s * {most}
+        ORDER BY {order} LIMIT {most} + 1 OFFSET %(page)s::int * {most}
     ) AS chosen
 )"""
 
@@ -54,10 +51,7 @@ def read_inbox(reader: User, page: int) -> Inbox:
         _CHOSEN.format(about=each.about, visible=each.visible, order=each.order, most=each.most)
         for each in sections
     ]
-    # Planned for this person: some have all rows, and most have none.
-    with connection.cursor() as cursor:
-        cursor.execute(f"WITH {MINE} SELECT {', '.join(chosen)}", _parameters(reader, page))
-        [found] = cursor.fetchall()
+    [found] = rows_of(f"WITH {MINE} SELECT {', '.join(chosen)}", _parameters(reader, page))
     return _filled(reader, list(zip(sections, (each or [] for each in found), strict=True)))
 
 
@@ -67,7 +61,7 @@ def _filled(reader: User, found: list[tuple[Section, list[Any]]]) -> Inbox:
     numbers = [
         number for section, chosen in shown if _is_of_requests(section) for number, _ in chosen
     ]
-    rows = {row.number: row for row in listed(ChangeRequest.objects.filter(pk__in=numbers))}
+    rows = {row.number: row for row in listed_by_number(numbers)}
     filled = [
         Filled(section, section.rows([number for number, _ in chosen]) if chosen else [])
         if not _is_of_requests(section)

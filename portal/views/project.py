@@ -7,12 +7,13 @@ from datetime import datetime
 from typing import Any, Final
 from urllib.parse import urlencode
 
-from django.db.models.expressions import RawSQL
+from django.db.models import QuerySet
 from django.urls import reverse
 from django.utils import timezone
 
 from catalog.models import Environment
 from catalog.permissions import Permission
+from catalog.prepared_query import Parameter, PreparedQuery
 from catalog.views.projects import ProjectPage
 from deployments.barred import barred_in
 from deployments.executors.registry import executor_of
@@ -22,7 +23,7 @@ from deployments.sight import Sight, sight_of, with_sight
 from portal.change_requests.next_step import leads_on, next_environment
 from releases.bars import BarOn
 from releases.calendar.environment_calendar import calendars_of
-from releases.models import ChangeKind, ChangeRequest
+from releases.models import ChangeKind, ChangeRequest, Release
 from releases.rows import address_of, held_up_by, kind_of, row_of
 from releases.start_holds import StartHold
 from releases.start_holds.calendar import of_calendar
@@ -32,16 +33,33 @@ RECENT: Final = 6
 MOST_UNDER_WAY: Final = 100
 WAITING_SHOWN: Final = 3
 """Change requests on the card of an environment."""
-# The ORM took longer to compose this than the database to answer it.
-_SHOWN: Final = f"""
-(SELECT number FROM releases_changerequest WHERE project_id = %s ORDER BY number DESC LIMIT {RECENT})
-UNION ALL
-(SELECT number FROM releases_changerequest WHERE project_id = %s AND state = ANY(%s)
- ORDER BY number DESC LIMIT {MOST_UNDER_WAY})
-UNION ALL
-(SELECT cr.number FROM releases_review rv JOIN releases_changerequest cr ON cr.number = rv.change_request_id
- WHERE cr.project_id = %s AND rv.reviewed_at IS NULL ORDER BY cr.number DESC LIMIT {RECENT})
-"""  # noqa: S608 -- composed of constants
+
+
+@PreparedQuery
+def _environments() -> QuerySet[Environment]:
+    of_project = Environment.objects.filter(project=Parameter("project"))
+    return with_sight(of_project.order_by("position").select_related("target"))
+
+
+@PreparedQuery
+def _newest_releases() -> QuerySet[Release]:
+    of_project = Release.objects.filter(project=Parameter("project"))
+    return of_project.select_related("sealed_by").order_by("-id")[:RECENT]
+
+
+@PreparedQuery
+def _shown_requests() -> QuerySet[ChangeRequest]:
+    """The newest ones, what goes on, and emergencies to be reviewed."""
+    newest = (
+        ChangeRequest.objects.filter(project=Parameter("project")).order_by("-number").values("pk")
+    )
+    shown = newest[:RECENT].union(
+        newest.filter(state__in=UNDER_WAY)[:MOST_UNDER_WAY],
+        newest.filter(review__isnull=False, review__reviewed_at=None)[:RECENT],
+        all=True,
+    )
+    found = ChangeRequest.objects.filter(pk__in=shown).order_by("-number")
+    return found.select_related("release", "requested_by", "review__owner")
 
 
 @dataclass(kw_only=True)
@@ -77,15 +95,13 @@ class OverviewPage(ProjectPage):
 
     def context(self) -> dict[str, Any]:
         """Show the environments, and what happened lately."""
-        everywhere = with_sight(
-            self.project.environments.order_by("position").select_related("target")
-        )
+        everywhere = _environments(project=self.project.pk)
         standing = what_runs(each for each in everywhere if each.retired_at is None)
         requests, barred = self._requests(everywhere), barred_in(standing)
         waiting = _waiting(requests)
         now = timezone.now()
         calendars = calendars_of([environment for environment, _ in standing], at=now)
-        releases = self.project.releases.select_related("sealed_by").order_by("-id")[:RECENT]
+        releases = _newest_releases(project=self.project.pk)
         return {
             **super().context(),
             "environments": [
@@ -124,12 +140,8 @@ class OverviewPage(ProjectPage):
         }
 
     def _requests(self, everywhere: Iterable[Environment]) -> list[ChangeRequest]:
-        """Return the newest change requests, what goes on, and emergencies to be reviewed; one query."""
-        project = self.project.pk
-        shown = RawSQL(_SHOWN, [project, project, [str(state) for state in UNDER_WAY], project])  # noqa: S611 -- a constant
-        found = self.project.change_requests.filter(pk__in=shown).order_by("-number")
-        # Of what is known already nothing is joined: to plan that took longer than to read the rest.
-        requests = list(found.select_related("release", "requested_by", "review__owner"))
+        """Return those that the page shows, with what it knows already; one query."""
+        requests = _shown_requests(project=self.project.pk)
         environments = {each.pk: each for each in everywhere}
         for request in requests:
             request.project = self.project

@@ -266,6 +266,10 @@
     if (event.persisted || (way && way.type === "back_forward")) sayReturn();
   });
   document.addEventListener("visibilitychange", () => { if (!document.hidden) sayReturn(); });
+  // What asks again when somebody returns need not ask while nobody looks.
+  document.addEventListener("htmx:beforeRequest", (event) => {
+    if (document.hidden && event.detail.elt.hasAttribute("data-while-seen")) event.preventDefault();
+  });
 
   document.addEventListener("keydown", (event) => {
     if (event.ctrlKey || event.metaKey || event.altKey || event.target.closest("input, textarea, select, [contenteditable]")) return;
