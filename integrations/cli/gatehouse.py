@@ -988,8 +988,10 @@ def ask_for(portal: Portal, release: int | str, settings: argparse.Namespace) ->
         "environment": settings.environment,
         "kind": settings.change_kind,
         "reason": settings.reason or f"Release {wanted}" + (f", built by {build}" if build else ""),
-        **({"not_before": settings.not_before} if settings.not_before else {}),
     }
+    for name in ("not_before", "when", "ticket", "incident"):
+        if getattr(settings, name):
+            body[name] = getattr(settings, name)
     try:
         made = portal.post(f"{portal.project}change-requests/", body)
     except Stop as stop:
@@ -1388,6 +1390,9 @@ def about_requests(parser: argparse.ArgumentParser) -> None:
         parser,
         reason="what it is for; people decide by it",
         not_before="when to begin at the earliest, as 2027-01-10T07:00:00+01:00",
+        when="next_window, to begin when the next change window opens",
+        ticket="key or address of the ticket that asks for it",
+        incident="number or address of the incident that an emergency change mends",
     )
     kinds = ("promotion", "rollback", "emergency")
     parser.add_argument("--change-kind", choices=kinds, default="promotion")

@@ -67,7 +67,7 @@ class ChangeRequestQuerySet(models.QuerySet["ChangeRequest"]):
 class ChangeRequest(models.Model):
     """The thing people sign and auditors sample."""
 
-    ASKED: ClassVar = ("kind", "incident", "reason", "not_before")
+    ASKED: ClassVar = ("kind", "incident", "reason", "ticket", "not_before")
     """What the requester fills in.
 
     Form, API, action, statement and page take all that they need from the fields of these names. Long texts
@@ -89,6 +89,11 @@ class ChangeRequest(models.Model):
         max_length=200,
         blank=True,
         help_text="What an emergency change mends: the incident's number or address.",
+    )
+    ticket = models.CharField(
+        max_length=200,
+        blank=True,
+        help_text="The key or address of the ticket that asks for it, such as PAY-12.",
     )
     reason = models.TextField(
         max_length=4000,

@@ -34,6 +34,17 @@ def test_jira_issues_that_are_named_link_to_the_request_and_show_its_end(world, 
     assert {each.answer for each in told} == {"Linked in PAY-12."}
 
 
+def test_the_ticket_of_a_request_is_signed_along_and_linked(world, secrets, forge):
+    connected(world, forge, "jira")
+    there = "POST /rest/api/2/issue/PAY-12/remotelink"
+    forge.answers[there] = (201, {"id": 1})
+    assert "ticket" not in world.request().statement.document
+    ticket = "https://jira.example.com/browse/PAY-12"
+    assert world.request(ticket=ticket).statement.document["ticket"] == ticket
+    read_and_send()
+    assert len(forge.said(there)) == 1
+
+
 def test_servicenow_gets_one_change_with_the_columns_that_it_wants(world, secrets, servicenow):
     options = {"assignment_group": "Change management", "justification": "{reason} ({url})"}
     connected(world, servicenow, "servicenow", options=options)

@@ -171,6 +171,17 @@ def test_a_withdrawn_request_is_a_no_and_may_be_asked_again(run):
     assert ChangeRequest.objects.count() == 2
 
 
+def test_a_hotfix_names_its_incident_and_its_ticket(run):
+    shipped(run)
+    run("withdraw", ChangeRequest.objects.get().label)
+    done = run(
+        "request", "staging", "--change-kind=emergency", "--incident=INC-7", "--ticket=PAY-12"
+    )
+    assert done.returncode == 0, done.stderr
+    asked = ChangeRequest.objects.get(kind="emergency")
+    assert (asked.incident, asked.ticket) == ("INC-7", "PAY-12")
+
+
 def test_a_shallow_clone_that_hides_authors_is_said_so(run, checkout, tmp_path):
     git(checkout, "commit", "--quiet", "--allow-empty", "-m", "Second")
     at = tmp_path / "shallow"

@@ -71,7 +71,7 @@ class Jira(Channel):
 
 def issues_in(request: ChangeRequest) -> list[str]:
     """Return what looks like an issue's key; our own names are none."""
-    text = f"{request.release.version} {request.release.notes} {request.reason}"
+    text = f"{request.ticket} {request.release.version} {request.release.notes} {request.reason}"
     found = dict.fromkeys(_KEY.findall(text))
     return [key for key in found if not key.startswith("CR-")][:_MOST]
 
