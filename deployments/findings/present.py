@@ -7,7 +7,10 @@ from typing import Final
 from django.db.models import Case, IntegerField, Value, When
 from django.urls import reverse
 
+from audit.models import Event
+from audit.sentences import with_sentences
 from catalog.models import Environment
+from catalog.timeline import Entry, entry_of
 from deployments.findings.registry import known_kinds
 from models_registry.models import Finding, FindingState, Severity
 
@@ -30,6 +33,17 @@ def findings_in(environment: Environment) -> Sequence[Finding]:
     return list(
         rows.select_related("project", "environment", "model", "owner").order_by(ORDER, "-pk")
     )
+
+
+def history_of(finding: Finding, *, may_read_log: bool) -> list[Entry]:
+    """Return what happened to it, out of the stream of what it is about; two queries."""
+    events = Event.objects.of_stream(finding.subject.audit_stream).filter(
+        facts__data__finding=finding.pk
+    )
+    return [
+        entry_of(event, number=number, may_read_log=may_read_log)
+        for number, event in enumerate(with_sentences(events), start=1)
+    ]
 
 
 def title_of(finding: Finding) -> str:

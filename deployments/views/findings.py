@@ -14,7 +14,7 @@ from catalog.project_permissions import permissions_in
 from catalog.views.page import Page, PageAction
 from catalog.views.paging import slice_of
 from deployments.actions.accept_finding import accept_finding
-from deployments.findings.present import FindingRow
+from deployments.findings.present import FindingRow, history_of
 from deployments.findings.registry import known_kinds
 from deployments.findings.ways_out import adopt, restore
 from deployments.forms import AcceptForm, FindingsForm, ReasonForm
@@ -64,6 +64,7 @@ class FindingPage(Page):
         return {
             "row": FindingRow(finding),
             "closes": kind.closes if kind else "",
+            "entries": history_of(finding, may_read_log=permissions.may(Permission.VIEW_AUDIT)),
             "may_restore": may_ask and kind is not None and kind.can_restore,
             "may_adopt": may_ask and kind is not None and kind.can_adopt,
             "may_register": permissions.may(Permission.REGISTER_ARTIFACT),

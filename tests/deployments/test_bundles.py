@@ -61,7 +61,9 @@ def test_what_is_bound_no_more_is_left_out_after_some_deployments(bundle, monkey
     put_there(bundle)
     run(bundle.request(bundle.version()))
     assert "fraud-model" in runs_in(bundle.staging.pk).by_artifact
-    remove_binding(bundle.staging.target.bindings.get(workload="fraud"), by=bundle.oskar)
+    remove_binding(
+        bundle.staging, bundle.staging.target.bindings.get(workload="fraud").pk, by=bundle.oskar
+    )
     run(bundle.request(bundle.version()))
     assert set(runs_in(bundle.staging.pk).by_artifact) == {"payments-api"}
 

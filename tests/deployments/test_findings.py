@@ -332,3 +332,15 @@ def test_an_unknown_digest_is_no_finding(place, version):
     unclear = replace(image(version.digest), digest="")
     place.see(unclear)
     assert place.see(unclear, later=100) == []
+
+
+def test_the_page_of_a_finding_tells_its_own_history_and_no_other(place, version, client):
+    place.see(image(version.digest), specified=by_hand(f"sha256:{'d' * 64}"))
+    place.see(image(version.digest))
+    (finding,) = place.see(image(version.digest), specified=by_hand())
+    accept_finding(finding, reason="Until Monday.", by=factories.person("priya"))
+    place.see(image(version.digest))
+    client.force_login(factories.person("vera"))
+    found, accepted, _closed = client.get(f"/findings/{finding.pk}/").context["entries"]
+    assert OTHER in found.sentence
+    assert "accepted" in accepted.sentence
