@@ -52,12 +52,6 @@ STORED: Final = {
     "shell": Stored("A shell, to try it at once", "It works wherever the image was pushed from."),
 }
 
-_FIRST: Final = (
-    (r"\n.*gatehouse register worker.*", ""),
-    (r"reports/api/\*\.xml", "reports/*"),
-)
-"""What is simpler in the pipeline of one image: whatever kind of report is there is sent."""
-
 
 def pipeline_for(kind: str, project: str) -> str:
     """Return the pipeline of that kind of CI for a project of this portal."""
@@ -76,6 +70,17 @@ def pipeline_for(kind: str, project: str) -> str:
     return text
 
 
+def fitted_pipeline(kind: str, project: str, *, to: str, images: int) -> str:
+    """Return the same for so many images, with every kind of report, and for the environment ``to``."""
+    text = pipeline_for(kind, project).replace("/*.xml", "/*")
+    if images <= 1:
+        text = re.sub(r"\n.*gatehouse register worker.*", "", text).replace(
+            "reports/api/", "reports/"
+        )
+    text = text.replace(f"/{_EXAMPLE[1]}-api@", f"/{project}-api@")
+    return re.sub(r"(request|ship) production", rf"\1 {to}", text)
+
+
 def first_pipeline(kind: str, project: str, *, to: str, with_reports: bool) -> str:
     """Return the same for a job that keeps a token, and for the first day of a project: it builds one image.
 
@@ -83,10 +88,9 @@ def first_pipeline(kind: str, project: str, *, to: str, with_reports: bool) -> s
         to: the environment that it asks for.
         with_reports: whether a shell sends reports as well. A pipeline always does: it has run the tests.
     """
-    text = pipeline_for(kind, project)
-    for found, instead in (*STORED[kind].changes, *_FIRST):
+    text = fitted_pipeline(kind, project, to=to, images=1)
+    for found, instead in STORED[kind].changes:
         text = re.sub(found, instead, text)
     if kind == "shell" and not with_reports:
         text = text.replace(" --report 'reports/*'", "")
-    text = text.replace(f"/{_EXAMPLE[1]}-api@", f"/{project}-api@")
-    return re.sub(r"(request|ship) production", rf"\1 {to}", text)
+    return text

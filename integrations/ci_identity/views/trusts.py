@@ -8,7 +8,7 @@ from django.shortcuts import get_object_or_404
 from django.urls import reverse
 from django.utils.functional import cached_property
 
-from catalog.models import ServiceAccount
+from catalog.models import ArtifactKind, Environment, ServiceAccount
 from catalog.permissions import Permission, allowed
 from catalog.views.page import FormPage, Page, PageAction
 from catalog.views.people import memberships_of
@@ -18,7 +18,7 @@ from integrations.ci_identity.forms import TrustForm
 from integrations.ci_identity.issuers.known import known
 from integrations.ci_identity.issuers.port import Issuer
 from integrations.ci_identity.models import Trust
-from integrations.ci_identity.pipelines import pipeline_for
+from integrations.ci_identity.pipelines import fitted_pipeline
 
 _SHOWN = 100
 
@@ -73,8 +73,17 @@ class WhomItTrusts(Page):
             "trusts": [(each, known()[each.kind].title) for each in trusts[:_SHOWN]],
             "may_manage": may_manage and machine.is_active,
             "may_act": memberships_of(machine, self.caller).exists(),
-            "pipeline": pipeline_for(self.kind.kind, self.account.project.slug),
+            "pipeline": self._pipeline(),
         }
+
+    def _pipeline(self) -> str:
+        """Return one that asks for the first environment: a later one may take only what ran there."""
+        project = self.account.project
+        first = Environment.objects.in_use().filter(project=project).order_by("position").first()
+        images = project.artifacts.filter(kind=ArtifactKind.IMAGE).count()
+        return fitted_pipeline(
+            self.kind.kind, project.slug, to=first.name if first else "staging", images=images
+        )
 
 
 class TrustsPage(FormPage, WhomItTrusts):
