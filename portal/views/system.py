@@ -37,10 +37,11 @@ class SystemPage(Page):
     template_name = "portal/system.html"
 
     def context(self) -> dict[str, Any]:
-        """Look at every part."""
+        """Look at every part; what needs a look comes first."""
         if not administers(self.caller):
             raise Http404
         seen = [_look_at(group) for group in known_groups()]
+        seen.sort(key=lambda each: all(part.how == How.GOOD for part in each.parts))
         troubles = sum(part.how != How.GOOD for each in seen for part in each.parts)
         return {"seen": seen, "troubles": troubles}
 

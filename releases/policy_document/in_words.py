@@ -229,14 +229,16 @@ def _gate(gate: Gate) -> Section:
 
 def _reads(gate: Gate) -> list[str]:
     if gate.compare and gate.evidence:
-        return [f"Reads its newest {report_name(gate.evidence)}."]
+        return [f"Reads the newest {report_name(gate.evidence)} of each check."]
     if gate.compare or gate.reproducibility:
         return []
     if not gate.evidence:
         has_card = reads(gate.expression, "card")
         return ["Reads its model card; without one it blocks." if has_card else "Reads no report."]
     age = f", at most {_hours(gate.max_age_hours)} old" if gate.max_age_hours else ""
-    said = [f"Reads its newest {report_name(gate.evidence)}{age}; without one it blocks."]
+    said = [
+        f"Reads the newest {report_name(gate.evidence)} of each check{age}; without one it blocks."
+    ]
     if gate.on_inconclusive == OnInconclusive.READ:
         said.append("A report that says nothing by itself is read all the same, value by value.")
     if gate.excused_by:

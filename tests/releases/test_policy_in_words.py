@@ -28,7 +28,8 @@ def gate(**changes):
     [
         (
             {},
-            "For every item of the release. Reads its newest JUnit report; without one it blocks.",
+            "For every item of the release. Reads the newest JUnit report of each check; "
+            "without one it blocks.",
         ),
         (
             {"applies_to": {"kinds": ["image", "model"], "artifacts": ["api-*", "web"]}},
