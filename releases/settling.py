@@ -50,7 +50,14 @@ def settle(
     _void_approvals(change_request, evaluation, changes, by=by)
     stays = _stays(change_request, evaluation)
     if not stays:
-        move(change_request, Verb.CHECK, ReleaseEvent.CHECKING, by=by, why=why)
+        move(
+            change_request,
+            Verb.CHECK,
+            ReleaseEvent.CHECKING,
+            by=by,
+            why=why,
+            statement_digest=evaluation.digest,
+        )
     went_back = change_request.goes_back
     _keep(change_request, evaluation)
     if change_request.goes_back and not went_back:

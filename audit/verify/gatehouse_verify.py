@@ -1311,7 +1311,7 @@ _ENTRIES = json.JSONDecoder(
     parse_float=_refuse_float, parse_int=_exact_int, parse_constant=_refuse_float
 )
 _CANONICAL = json.JSONEncoder(sort_keys=True, separators=(",", ":"), ensure_ascii=False)
-_TOLD = frozenset(
+_READ_WHOLE = frozenset(
     {
         "catalog.artifact_version_registered",
         "catalog.environment_changed",
@@ -1323,6 +1323,7 @@ _TOLD = frozenset(
         RULES_MET,
         "releases.approvals_voided",
         "releases.approved",
+        "releases.blocked",
         "releases.awaiting_approval",
         RULES_NOT_MET,
         "releases.deployed",
@@ -1596,7 +1597,7 @@ class Event:
             entry["s"],
             entry["seq"],
             kind,
-            body if kind in _TOLD else None,
+            body if kind in _READ_WHOLE else None,
             (data.get("before"), data.get("after")),
             tuple(rows_of_entry(index, leaf, entry)),
         )
@@ -1835,9 +1836,10 @@ class Story:
             for approval in data.get("approvals") or []:
                 change.approvals.pop(approval, None)
 
-    def _checking(self, change: Change | None, *_: Any) -> None:
+    def _checking(self, change: Change | None, _e: Event, _b: Any, data: dict[str, Any]) -> None:
         if change is not None:
             change.granted, change.required = False, None
+            change.statement = data.get("statement_digest")  # older entries do not name the new one
 
     def _asked(self, change: Change | None, _e: Event, _b: Any, data: dict[str, Any]) -> None:
         if change is not None:

@@ -3,8 +3,9 @@
 from typing import Final
 
 from assurance.packs.population import Population, PopulationSource, Reconciliation
+from audit.the_log import PORTAL_USERNAME
 
-_MEMBERSHIPS: Final = """
+_MEMBERSHIPS: Final = f"""
 SELECT m.id AS membership, p.slug AS project, coalesce(u.pseudonym, 'team/' || t.slug) AS member,
     coalesce(nullif(u.full_name, ''), u.username, t.name) AS member_name, r.slug AS role,
     array_to_string(r.permissions, ' ') AS permissions,
@@ -15,7 +16,10 @@ SELECT m.id AS membership, p.slug AS project, coalesce(u.pseudonym, 'team/' || t
 FROM catalog_membership m
     JOIN catalog_project p ON p.id = m.project_id
     JOIN catalog_role r ON r.id = m.role_id
-    JOIN catalog_user g ON g.id = m.created_by_id
+    JOIN catalog_user g ON g.id = CASE
+        WHEN EXISTS (SELECT FROM catalog_deputy WHERE membership_id = m.id)
+        THEN (SELECT id FROM catalog_user WHERE username = '{PORTAL_USERNAME}') ELSE m.created_by_id
+    END
     LEFT JOIN catalog_user u ON u.id = m.user_id
     LEFT JOIN catalog_team t ON t.id = m.team_id
 WHERE (%(project)s::text IS NULL OR p.slug = %(project)s)
@@ -28,7 +32,7 @@ _COLUMNS: Final = {
     "ended_at": "When it was taken away or ran out (UTC); empty while it holds",
     "expires_at": "When it ends by itself (UTC); empty when it does not",
     "given_at": "When it was given (UTC)",
-    "given_by": "Who gave it, by pseudonym",
+    "given_by": "Who gave it, by pseudonym; the portal gives that of a deputy when the absence begins",
     "member": "Who holds it: a pseudonym, or team/ and the team's name",
     "member_name": "Their name, as the portal knows it today",
     "membership": "Key of the membership",

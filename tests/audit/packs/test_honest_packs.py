@@ -1,0 +1,84 @@
+"""Whatever people may do, a pack that nobody touched is VERIFIED."""
+
+from datetime import timedelta
+
+from django.utils import timezone
+
+from audit.verify import gatehouse_verify as verifier
+from catalog.actions.announce_absence import announce_absence
+from catalog.actions.end_absence import end_absence
+from catalog.actions.name_deputy import name_deputy
+from catalog.models import the_portal
+from deployments.actions.retire_environment import retire_environment
+from deployments.rolling_back import roll_back
+from releases.actions.override import override
+from releases.actions.reevaluate import reevaluate
+from releases.actions.review_emergency import review_emergency
+from releases.actions.set_period import set_period
+from releases.actions.waive import waive
+from releases.actions.withdraw import withdraw
+from tests import factories
+from tests.audit.packs.ledger import looked_at, unpacked, zip_of
+from tests.deployments.ground import Ground
+from tests.pages.world import FAILED
+
+
+def assert_verified(ledger, folder):
+    pack = ledger.pack(factories.admin(), purpose="the yearly audit")
+    status, said = looked_at(unpacked(zip_of(pack), folder / "pack"), "--log-key", ledger.vkey)
+    assert status == verifier.VERIFIED, [
+        line for line in said.splitlines() if line.lower().startswith("wrong")
+    ]
+
+
+def tomorrow():
+    return timezone.now() + timedelta(days=1)
+
+
+def test_a_change_that_was_blocked_after_people_were_asked(world, ledger, tmp_path):
+    version = world.version()
+    request = world.signed(world.request(world.release(version)), "tom")
+    world.evidence(version, FAILED)
+    reevaluate(request.number, by=the_portal())
+    request.refresh_from_db()
+    assert request.state == "blocked"
+    assert_verified(ledger, tmp_path)
+
+
+def test_a_change_whose_new_target_has_not_answered_yet(world, ledger, tmp_path):
+    request = world.request()
+    ground = Ground.there()
+    ground.on_cluster("http://127.0.0.1:9")
+    ground.bind()
+    reevaluate(request.number, by=the_portal())
+    request.refresh_from_db()
+    assert request.state == "checking"
+    assert_verified(ledger, tmp_path)
+
+
+def test_a_deputy_who_signed(world, ledger, tmp_path):
+    away = announce_absence(
+        world.sofia, starts_at=timezone.now(), ends_at=tomorrow(), by=world.sofia
+    )
+    name_deputy(away, world.sofia.memberships.get(), person=world.vera, by=world.oskar)
+    world.signed(world.request(), "tom", "vera")
+    end_absence(away, by=world.sofia)
+    assert_verified(ledger, tmp_path)
+
+
+def test_a_week_with_a_waiver_a_freeze_an_emergency_and_a_rollback(world, ledger, tmp_path):
+    waived = world.request(world.release(tested=False))
+    waive(waived.number, gate="tests", reason="None yet.", expires_at=tomorrow(), by=world.rashid)
+    world.deployed(waived)
+    urgent = world.deployed(world.request(kind="emergency", incident="INC-7"))
+    review_emergency(urgent.number, outcome="accepted", notes="It was one.", by=world.rashid)
+    world.deployed()
+    world.deployed(roll_back(world.staging, reason="It fails.", by=world.priya))
+    set_period(
+        "freeze", name="Weekend", reason="Rest.", starts_at=timezone.now(), by=factories.admin()
+    )
+    through = world.signed(world.request(environment=world.production))
+    override(through.number, reason="It must.", by=factories.admin())
+    withdraw(through.number, comment="It need not.", by=world.priya)
+    retire_environment(world.production, reason="Moved.", by=world.oskar)
+    assert_verified(ledger, tmp_path)
