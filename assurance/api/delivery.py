@@ -3,6 +3,7 @@
 from datetime import timedelta
 from typing import Any, Final
 
+from django.http import Http404
 from django.utils import timezone
 from drf_spectacular.types import OpenApiTypes
 from rest_framework import serializers
@@ -14,7 +15,7 @@ from catalog.api.describe import call, query
 from catalog.api.endpoint import Endpoint
 from catalog.api.strict import Choice, Moment, StrictSerializer, Text
 from catalog.errors import InvalidInput
-from catalog.models import Project, Tier
+from catalog.models import Project, Team, Tier
 
 USUAL: Final = timedelta(days=30)
 
@@ -53,6 +54,7 @@ class _AskedSerializer(StrictSerializer):
     """Which time, whose, and where."""
 
     project = Text(max_length=63, required=False)
+    team = Text(max_length=63, required=False)
     tier = Choice(Tier.choices, required=False)
 
     def get_fields(self) -> dict[str, serializers.Field[Any, Any, Any, Any]]:
@@ -74,6 +76,7 @@ class DeliveryView(Endpoint):
         answer=DeliveredSerializer,
         parameters=[
             query("project", str, "Without one, all that you see."),
+            query("team", str, "Only the projects in which this team has a role."),
             query("from", OpenApiTypes.DATETIME, "30 days before its end."),
             query("to", OpenApiTypes.DATETIME, "Now."),
             query("tier", str, "Only environments of this tier, such as production."),
@@ -88,13 +91,18 @@ class DeliveryView(Endpoint):
         begins = said.get("from") or ends - USUAL
         if begins >= ends:
             raise InvalidInput.of("from", "It begins before it ends.")
+        projects = Project.objects.visible_to(self.caller)
         if slug := said.get("project"):
-            projects = [self.project(slug).pk]
-        else:
-            visible = Project.objects.visible_to(self.caller)
-            projects = list(visible.values_list("pk", flat=True))
+            projects = projects.filter(pk=self.project(slug).pk)
+        if slug := said.get("team"):
+            team = Team.objects.filter(slug=slug).first()
+            if team is None:
+                raise Http404(f"There is no team {slug}.")
+            projects = projects.of_team(team.pk)
         days = (ends - begins) / timedelta(days=1)
-        found = measured(projects, begins, ends, tier=said.get("tier"))
+        found, _ = measured(
+            list(projects.values_list("pk", flat=True)), begins, ends, tier=said.get("tier")
+        )
         shown = {
             name: {**vars(each), "per_day": each.deployments / days} for name, each in found.items()
         }

@@ -5,7 +5,7 @@ arrived; its time begins when its newest artifact was registered, which is when 
 """
 
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any, Final
 
@@ -26,6 +26,7 @@ KINDS: Final = ("software", "models")
 _COUNTED: Final = """
 WITH ended AS (
     SELECT d.state, d.finished_at, cr.number, cr.kind, cr.state AS request, cr.deployed_at, cr.state_since,
+        cr.project_id,
         (SELECT max(v.registered_at) FROM releases_releaseitem i
          JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
          WHERE i.release_id = cr.release_id) AS built_at,
@@ -40,7 +41,7 @@ WITH ended AS (
       AND cr.project_id = ANY(%(projects)s::bigint[])
       AND (%(tier)s::text IS NULL OR e.tier = %(tier)s)
 )
-SELECT has_model,
+SELECT project_id, has_model,
     count(*) FILTER (WHERE state = 'succeeded' AND kind <> 'rollback'),
     count(*) FILTER (WHERE kind <> 'rollback'),
     count(*) FILTER (WHERE kind <> 'rollback' AND (state <> 'succeeded' OR request = 'rolled_back')),
@@ -49,7 +50,7 @@ SELECT has_model,
     percentile_cont(0.5) WITHIN GROUP (ORDER BY extract(epoch FROM state_since - deployed_at))
         FILTER (WHERE request = 'rolled_back' AND state = 'succeeded'),
     (array_agg(number ORDER BY number DESC) FILTER (WHERE state = 'succeeded'))[1:%(most)s]
-FROM ended GROUP BY GROUPING SETS ((has_model), ())
+FROM ended GROUP BY GROUPING SETS ((has_model), (project_id), ())
 """
 _SPENT: Final = """
 SELECT state, sum(extract(epoch FROM until - recorded_at)) FROM (
@@ -81,8 +82,11 @@ class Measures:
 
 def measured(
     projects: Collection[int], begins: datetime, ends: datetime, *, tier: str | None = None
-) -> dict[str, Measures]:
-    """Return the measures of everything, of software alone and of what holds models; at most four queries."""
+) -> tuple[dict[str, Measures], dict[int, Measures]]:
+    """Return the measures of everything, of software and of what holds models; and those of each project.
+
+    At most four queries. Where the time went is not counted for each project.
+    """
     asked = {
         "projects": list(projects),
         "begins": begins,
@@ -91,21 +95,22 @@ def measured(
         "most": MOST,
     }
     found = {"all": Measures(), **{kind: Measures() for kind in KINDS}}
-    for has_model, *counted in rows_of(_COUNTED, asked):
-        name = "all" if has_model is None else KINDS[bool(has_model)]
-        found[name] = _measures(*counted)
-    return found
+    by_project = {}
+    for project, has_model, *counted, numbers in rows_of(_COUNTED, asked):
+        if project is None:
+            name = "all" if has_model is None else KINDS[bool(has_model)]
+            found[name] = replace(_measures(*counted), waited=_waited(numbers or []))
+        else:
+            by_project[project] = _measures(*counted)
+    return found, by_project
 
 
-def _measures(
-    arrived: int, tried: int, bad: int, lead: Any, restore: Any, numbers: list[int] | None
-) -> Measures:
+def _measures(arrived: int, tried: int, bad: int, lead: Any, restore: Any) -> Measures:
     return Measures(
         deployments=arrived,
         lead_seconds=None if lead is None else float(lead),
         failure_rate=bad / tried if tried else None,
         restore_seconds=None if restore is None else float(restore),
-        waited=_waited(numbers or []),
     )
 
 

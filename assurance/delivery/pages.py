@@ -7,7 +7,7 @@ from typing import Any, Final
 from django.utils import timezone
 
 from assurance.delivery.measures import Measures, measured
-from catalog.models import Project, Tier
+from catalog.models import Project, Team, Tier
 from catalog.templatetags.ui import duration
 from catalog.views.page import Page
 
@@ -27,24 +27,41 @@ class DeliveryPage(Page):
     template_name = "audit/delivery.html"
 
     def context(self) -> dict[str, Any]:
-        """Show one project, or all that the reader sees."""
+        """Show one project, those of a team, or all that the reader sees."""
         asked = self.request.GET
         days = asked.get("days", "") if asked.get("days", "") in TIMES else "30"
         tier = asked.get("tier", "") if asked.get("tier", "") in Tier.values else ""
-        visible = list(Project.objects.visible_to(self.caller).order_by("slug"))
-        chosen = [each for each in visible if each.slug == asked.get("project")]
+        seen = Project.objects.visible_to(self.caller).order_by("slug")
+        visible = list(seen)
+        teams = list(
+            Team.objects.filter(
+                memberships__project__in=seen, memberships__ended_at=None
+            ).distinct()
+        )
+        team = next((each for each in teams if each.slug == asked.get("team")), None)
+        slug = next((each.slug for each in visible if each.slug == asked.get("project")), "")
+        chosen = [
+            each for each in (seen.of_team(team.pk) if team else visible) if slug in {"", each.slug}
+        ]
         ends = timezone.now()
-        found = measured(
-            [each.pk for each in chosen or visible],
+        found, by_project = measured(
+            [each.pk for each in chosen],
             ends - timedelta(days=int(days)),
             ends,
             tier=tier or None,
         )
         return {
             "rows": [(title, _row(found[name], int(days))) for name, title in _TITLES.items()],
+            "of_projects": [
+                (each.name, _row(by_project[each.pk], int(days)))
+                for each in chosen
+                if each.pk in by_project
+            ],
             "waited": list(_parts(found["all"])),
             "projects": visible,
-            "project": chosen[0].slug if chosen else "",
+            "project": slug,
+            "teams": teams,
+            "team": team,
             "times": TIMES.items(),
             "days": days,
             "tiers": Tier.choices,

@@ -31,6 +31,10 @@ class RiskTier(models.TextChoices):
 class ProjectQuerySet(models.QuerySet["Project"]):
     """Reads of projects."""
 
+    def of_team(self, team_id: int) -> "ProjectQuerySet":
+        """Return those in which the team has a role."""
+        return self.filter(memberships__team=team_id, memberships__ended_at=None).distinct()
+
     def visible_to(self, user: "User") -> "ProjectQuerySet":
         """Return what this account may see; start every lookup here."""
         if user.is_superuser and user.is_active:

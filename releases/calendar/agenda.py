@@ -110,7 +110,7 @@ class Wanted:
         if self.project:
             projects = projects.filter(slug=self.project)
         if self.team is not None:
-            projects = projects.filter(memberships__team=self.team, memberships__ended_at=None)
+            projects = projects.of_team(self.team)
         return sorted(set(projects.values_list("pk", flat=True)))
 
 

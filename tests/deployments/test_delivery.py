@@ -6,7 +6,9 @@ import pytest
 from django.test import Client
 from django.utils import timezone
 
-from catalog.models import ArtifactVersion
+from catalog.actions.create_team import create_team
+from catalog.actions.give_membership import give_membership
+from catalog.models import ArtifactVersion, Role
 from deployments.rolling_back import roll_back
 from tests import factories
 from tests.deployments.ground import run
@@ -42,6 +44,19 @@ def test_the_four_measures_are_counted(delivered):
     assert "50 %" in browser.get("/delivery/").content.decode()
     metrics = Client().get("/metrics").content.decode()
     assert 'gatehouse_deployments{state="succeeded"} 3' in metrics
+
+
+def test_a_team_is_measured_by_the_projects_in_which_it_has_a_role(delivered, client):
+    admin, role = factories.admin(), Role.objects.get(slug="developer")
+    client.force_login(admin)
+    for project, arrived in ((delivered.project, 2), (factories.project("ledger"), 0)):
+        team = create_team(slug=project.slug, name=project.name, by=admin)
+        give_membership(project, role=role, team=team, by=admin)
+        asked = {"team": team.slug}
+        assert client_of(admin).get(PATH, asked).json()["all"]["deployments"] == arrived
+        rows = client.get("/delivery/", asked).context["of_projects"]
+        assert [row["failures"] for _, row in rows] == (["50 %"] if arrived else [])
+    assert client_of(admin).get(PATH, {"team": "nobody"}).status_code == 404
 
 
 def test_others_projects_are_not_counted(delivered):
