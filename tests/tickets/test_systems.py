@@ -121,3 +121,23 @@ def test_commits_on_github_show_how_their_request_stands(world, secrets, forge):
     world.deployed(request)
     read_and_send()
     assert forge.said(there)[-1]["state"] == "success"
+
+
+@pytest.mark.parametrize("there", [[], [{"id": 7}]], ids=["first try", "made by an earlier try"])
+def test_github_gets_one_deployment_and_none_before_it_is_carried_out(world, secrets, forge, there):
+    commit, path = "9f31" * 10, "/repos/acme/payments/deployments"
+    forge.answers[f"GET {path}"] = (200, there)
+    forge.answers[f"POST {path}"] = (201, {"id": 7})
+    forge.answers[f"POST {path}/7/statuses"] = (201, {})
+    connected(world, forge, "github-deployment", address=f"{forge.url}/repos/acme/payments")
+    request = world.request(world.release(world.version(commit=commit)))
+    read_and_send()
+    assert forge.calls == []
+    world.deployed(request)
+    read_and_send()
+    made = {
+        (each["ref"], each["auto_merge"], *each["required_contexts"])
+        for each in forge.said(f"POST {path}")
+    }
+    assert made == (set() if there else {(commit, False)})
+    assert forge.said(f"POST {path}/7/statuses")[-1]["state"] == "success"

@@ -4,10 +4,10 @@ docs.github.com, "REST API endpoints for commit statuses": any token that may wr
 status of the same context replaces the one before. 422 says that the repository has no such commit.
 """
 
-from collections.abc import Sequence
-from typing import Final
+from collections.abc import Collection, Sequence
+from typing import Any, Final
 
-from audit.outgoing import OutgoingRefused, check_url
+from audit.outgoing import Answer, OutgoingRefused, check_url
 from catalog.errors import InvalidInput
 from integrations.calling import Refused, call, secret_named
 from integrations.notifications.channel import Channel
@@ -54,32 +54,40 @@ class GitHubStatus(Channel):
         return f"GitHub {to.address.rpartition('/repos/')[2]}"
 
     def send(self, to: Subscription, messages: Sequence[Message], *, joined_id: str) -> str:
-        """Write the status of each commit that the release has from there."""
+        """Tell of the change request; a test only looks whether the repository is there."""
         (message,) = messages
-        token = secret_named(to.secret)
-        headers = {"authorization": f"Bearer {token}", "accept": "application/vnd.github+json"}
-        where = to.address.rstrip("/")
         number = message.thread.removeprefix("CR-")
         if not number.isdecimal():
-            call(where, b"", headers, method="GET", final=(), hidden=[token])
+            ask_github(to, "", final=())
             return "GitHub knows the repository."
         related = ChangeRequest.objects.select_related("environment", "release")
-        request = related.get(pk=int(number))
+        return self.tell(to, related.get(pk=int(number)))
+
+    def tell(self, to: Subscription, request: ChangeRequest) -> str:
+        """Write to each commit that the release has from there."""
         versions = request.release.artifact_versions.exclude(commit="")
         written = []
         for commit in sorted(set(versions.values_list("commit", flat=True))):
             try:
-                call(
-                    f"{where}/statuses/{commit}",
-                    status_of(request),
-                    headers,
-                    final=(404, 422),
-                    hidden=[token],
-                )
+                self.write(to, request, commit)
             except Refused:
                 continue  # of another repository
             written.append(commit[:12])
         return f"Written to {', '.join(written)}." if written else "No commit of it is there."
+
+    def write(self, to: Subscription, request: ChangeRequest, commit: str) -> None:
+        """Write the status of one commit."""
+        ask_github(to, f"/statuses/{commit}", status_of(request))
+
+
+def ask_github(
+    to: Subscription, path: str, body: Any = b"", *, final: Collection[int] = (404, 422)
+) -> Answer:
+    """Post the body below the repository's address; without one, read what is there."""
+    token = secret_named(to.secret)
+    headers = {"authorization": f"Bearer {token}", "accept": "application/vnd.github+json"}
+    url, method = f"{to.address.rstrip('/')}{path}", "POST" if body else "GET"
+    return call(url, body, headers, method=method, final=final, hidden=[token])
 
 
 def status_of(request: ChangeRequest) -> dict[str, str]:
