@@ -64,8 +64,8 @@ def read_text(stream: BinaryIO, *, limit: int) -> str:
 
 
 def clip(text: str, length: int) -> str:
-    """Return `text` on one line, cut to `length` characters with an ellipsis."""
-    line = " ".join(text[: length * 4].split())
+    """Return `text` on one line, cut to `length` characters with an ellipsis; PostgreSQL keeps no NUL."""
+    line = " ".join(text[: length * 4].replace("\0", "").split())
     return line if len(line) <= length else f"{line[: length - 1]}…"
 
 
