@@ -24,7 +24,7 @@ _OF_THE_LOG = ("packs", "events", "log_writes", "peers", "sequencer", "verificat
 """They ask the database and the log's own processes, no web server; the packs before the log is filled."""
 QUESTIONS = (
     "verdict", "reads", "writes", "permissions", "pages", "calendar", "carry_out", "worker", "models",
-    "server", "watching", "messages", "replay", "readers",
+    "server", "watching", "messages", "replay", "gates", "readers",
     *_OF_THE_LOG,
 )  # fmt: skip
 _QUICKLY = (*QUESTIONS[:5], "events")
