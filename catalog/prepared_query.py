@@ -67,7 +67,7 @@ def _maker(compiler: Any) -> Callable[[Any], Any]:
     """Return what makes an instance of a row, as ``ModelIterable`` of django/db/models/query.py does."""
     model, places = compiler.klass_info["model"], compiler.klass_info["select_fields"]
     names = [compiler.select[place][0].target.attname for place in places]
-    related = querysets.get_related_populators(
+    related = querysets.get_related_populators(  # type: ignore[call-arg]  # the stubs are of Django 6
         compiler.klass_info, compiler.select, DEFAULT_DB_ALIAS
     )
 

@@ -123,7 +123,8 @@ _ENDED: Final = frozenset({_S.REJECTED, _S.FAILED, _S.ERRORED})
 def _details(story: Story) -> list[str]:
     request = story.change_request
     holding = _holding(story)
-    checks = f"{holding} hold it up" if holding else f"{len(story.gates)} let it through"
+    verb = "holds" if holding == 1 else "hold"
+    checks = f"{holding} {verb} it up" if holding else f"{len(story.gates)} let it through"
     waits = {
         _S.SCHEDULED: f"not before {in_words(request.not_before)}" if request.not_before else "",
         _S.QUEUED: "in the queue",

@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
+from html import unescape
 from itertools import count
 from pathlib import Path, PurePosixPath
 from typing import Final
@@ -109,7 +110,7 @@ def _read(file: Path) -> ManualPage:
     title = parts[0][0]
     sections = []
     for heading, anchor, body in parts:
-        text = strip_tags(markdown.renderer.render(body, markdown.options, {}))
+        text = unescape(strip_tags(markdown.renderer.render(body, markdown.options, {})))
         sections.append(Section(name, title, heading, anchor, " ".join(text.split())))
     for token in tokens:
         _lead_within(token.children or (), name)

@@ -73,3 +73,7 @@ def test_axe_finds_nothing_in_the_manual(page, shared_world, live_server, client
     for address in ("/help/", "/help/evidence/", "/help/?q=freeze"):
         page.goto(address)
         assert axe_violations(page) == []
+
+
+def test_the_search_finds_signs_as_they_are_written():
+    assert search("drift.columns.<name>")

@@ -28,8 +28,10 @@ def gate(**changes):
     [
         (
             {},
-            "For every item of the release. Reads the newest JUnit report of each check; "
-            "without one it blocks.",
+            (
+                "For every item of the release. Reads the newest JUnit report of each check; "
+                "without one it blocks."
+            ),
         ),
         (
             {"applies_to": {"kinds": ["image", "model"], "artifacts": ["api-*", "web"]}},

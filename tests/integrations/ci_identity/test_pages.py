@@ -75,3 +75,12 @@ def test_every_ci_has_a_pipeline_for_this_project_and_portal(world, browse, kind
     page = browse("oskar").get(at(world, f"{kind}/")).content.decode()
     assert "portal.acme.example" in page
     assert "gatehouse.example.com" not in page
+
+
+def test_the_pipeline_of_a_new_project_sends_one_image_with_all_reports_to_its_first_environment(
+    world, browse
+):
+    pipeline = browse("oskar").get(at(world, "gitlab/")).context["pipeline"]
+    assert "register api.json --report 'reports/*'" in pipeline
+    assert "worker" not in pipeline
+    assert "request staging" in pipeline
