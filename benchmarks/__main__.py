@@ -1,6 +1,6 @@
 """`make bench`: set up, ask every question, print the table.
 
-`make bench` takes about fifteen minutes, `make bench ARGS=--quick` one with a tenth of the data, and
+`make bench` takes about half an hour, `make bench ARGS=--quick` one with a tenth of the data, and
 `make bench ARGS="verdict reads"` asks some of the questions. ``--size`` and ``--entries`` say how much there
 is to be asked about.
 """
@@ -13,7 +13,8 @@ import sys
 import time
 import traceback
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
+from dataclasses import replace
 
 from benchmarks import report
 from benchmarks.data import load
@@ -88,8 +89,10 @@ def _set_up(found: Machine, asked: argparse.Namespace, *, serving: bool) -> Sett
 
 def _answers(name: str, setting: Setting) -> list[report.Row]:
     question = importlib.import_module(f"benchmarks.questions.{name}")
-    with _said(name):
-        rows: list[report.Row] = list(question.measure(setting))
+    # What a question starts ends with it, and takes no processor from the next.
+    with _said(name), ExitStack() as processes:
+        own = replace(setting, machine=replace(setting.machine, processes=processes))
+        rows: list[report.Row] = list(question.measure(own))
     for row in rows:
         figures = f"{row.ratio:.2f} {row.goal} ({row.baseline or '-'}, {row.ours or '-'})"
         print(f"    {row.what}: {figures}", flush=True)

@@ -8,18 +8,17 @@ from pathlib import Path
 
 from audit.models import Event
 from benchmarks.client import Load
+from benchmarks.cluster import on_a_new_cluster, until
 from benchmarks.machine import Machine
 from benchmarks.report import Row
 from benchmarks.setting import Setting
 from deployments.findings.registry import known_kinds
 from deployments.models import Snapshot
-from devkit.launcher.ports import free_port
 from models_registry.models import Finding
 from tests.deployments.ground import Api, Ground, run
 
 _GOAL = 2.0
 _MEMORY = 250.0
-_SOON = 600.0
 _PODS = 5
 """Of each workload."""
 _QUIET = 20.0
@@ -34,14 +33,14 @@ def measure(setting: Setting) -> Iterator[Row]:
     watcher = setting.machine.spawn(
         "watcher", [sys.executable, "manage.py", "watcher"], **setting.machine.environment()
     )
-    _until(Snapshot.objects.exists)
+    until(Snapshot.objects.exists)
     idle = _memory(watcher.pid)
     with ThreadPoolExecutor(4) as threads:
         list(threads.map(lambda each: _other(api, each), range(workloads)))
-    _until(lambda: len(_images()) >= workloads)
+    until(lambda: len(_images()) >= workloads)
     more = _memory(watcher.pid) - idle
     waits = Load(latencies=[_found_after(api, each) for each in range(20)])
-    _until(lambda: not _is_writing())
+    until(lambda: not _is_writing())
     figures = f"p50 {waits.percentile(50) * 1000:.0f} ms, p95 {waits.percentile(95) * 1000:.0f} ms"
     yield Row(
         f"change by hand → finding, {workloads:,} workloads: p95 in seconds", f"{_GOAL:g} s", figures,
@@ -64,26 +63,11 @@ def measure(setting: Setting) -> Iterator[Row]:
 
 
 def _ground(machine: Machine) -> tuple[Ground, Api]:
-    port = free_port()
-    cluster = [sys.executable, "-m", "devkit.sandbox_cluster", "--port", str(port)]
-    machine.spawn("watched-cluster", [*cluster, "--start-delay", "0.05"])
-    api = Api(f"http://127.0.0.1:{port}")
-    _until(lambda: _answers(api))
-    ground = Ground.make()
-    ground.on_cluster(api.url)
-    ground.bind()  # type: ignore[no-untyped-call]  # tests have no types
+    ground, api = on_a_new_cluster(machine, "watched")
     done = run(ground.request(ground.version()))  # type: ignore[no-untyped-call]  # tests have no types
     assert done is not None, "nothing was carried out"
     assert done.state == "succeeded", done.reason
     return ground, api
-
-
-def _answers(api: Api) -> bool:
-    try:
-        api.namespace()
-    except Exception:  # noqa: BLE001 -- not there yet, in the words of httpx
-        return False
-    return True
 
 
 def _other(api: Api, number: int) -> None:
@@ -101,7 +85,7 @@ def _found_after(api: Api, number: int) -> float:
     began = time.monotonic()
     api.by_kubectl("api", image, manager="kubectl-set")  # type: ignore[no-untyped-call]  # as above
     found = Finding.objects.open().filter(kind="changed_by_hand", facts__image=image)
-    _until(found.exists)
+    until(found.exists)
     return time.monotonic() - began
 
 
@@ -119,12 +103,3 @@ def _memory(pid: int) -> float:
     """Return what a process holds, in MB."""
     lines = Path(f"/proc/{pid}/status").read_text(encoding="utf-8").splitlines()
     return next(int(line.split()[1]) for line in lines if line.startswith("VmRSS")) / 1024
-
-
-def _until(there: object) -> None:
-    assert callable(there)
-    deadline = time.monotonic() + _SOON
-    while not there():
-        if time.monotonic() > deadline:
-            raise TimeoutError("It did not happen in time.")
-        time.sleep(0.02)
