@@ -15,12 +15,13 @@ MINE: Final = """mine AS (
          WHERE person_id = %(caller)s ORDER BY change_request_id DESC LIMIT 200)
         UNION ALL
         (SELECT change_request_id, voided_at IS NULL FROM releases_approval
-         WHERE person_id = %(caller)s ORDER BY id DESC LIMIT 100)
+         WHERE person_id = %(caller)s ORDER BY given_at DESC LIMIT 100)
     ) AS part GROUP BY number
 )"""
 """The newest change requests that the reader contributed to or signed; ``signed`` while that counts.
 
 They are looked up first: with "in this set or in that one" the database would read every change request.
+Signatures go by their time: by their id it would read everybody's in search of the reader's.
 """
 
 

@@ -68,6 +68,10 @@ POLICY = "policies/<slug:name>/"
 CARD = "artifact-versions/<int:pk>/card"
 
 urlpatterns: list[URLPattern | URLResolver] = [
+    # What is asked all the time is tried first.
+    path("change-requests/", ChangeRequestsView.as_view()),
+    path(CHANGE_REQUEST, ChangeRequestView.as_view()),
+    path(f"{CHANGE_REQUEST}verdict/", VerdictView.as_view()),
     path("bars/", BarsView.as_view()),
     path("bars/<int:pk>/", BarView.as_view()),
     path("bars/<int:pk>/lift/", LiftBarView.as_view()),
@@ -101,8 +105,6 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("projects/<slug:slug>/releases/", ReleasesView.as_view()),
     path("releases/<int:pk>/", ReleaseView.as_view()),
     path("projects/<slug:slug>/change-requests/", ProjectChangeRequestsView.as_view()),
-    path("change-requests/", ChangeRequestsView.as_view()),
-    path(CHANGE_REQUEST, ChangeRequestView.as_view()),
     path(f"{CHANGE_REQUEST}approve/", ApproveView.as_view()),
     path(f"{CHANGE_REQUEST}reject/", RejectView.as_view()),
     path(f"{CHANGE_REQUEST}override/", OverrideView.as_view()),
@@ -110,7 +112,6 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path(f"{CHANGE_REQUEST}comments/", CommentsView.as_view()),
     path("projects/<slug:slug>/check/", CheckView.as_view()),
     path(f"{CHANGE_REQUEST}review/", ReviewView.as_view()),
-    path(f"{CHANGE_REQUEST}verdict/", VerdictView.as_view()),
     path(f"{CHANGE_REQUEST}waivers/", ChangeRequestWaiversView.as_view()),
     path("waivers/", WaiversView.as_view()),
     path("waivers/<int:pk>/", WaiverView.as_view()),

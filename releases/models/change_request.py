@@ -348,6 +348,7 @@ class Approval(models.Model):
                 name="one_standing_decision_per_person",
             ),
         ]
+        indexes = [models.Index(fields=["person", "-given_at"], name="decisions_of_a_person")]
 
     def __str__(self) -> str:
         return f"{self.person_name} {self.decision} {self.change_request}"

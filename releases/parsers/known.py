@@ -58,8 +58,8 @@ def kind_to_send(name: str) -> Kind:
 
 def kind_named(name: str) -> Kind:
     """Return the kind, also one that nobody reads any more."""
-    if name in parser_paths():
-        return kind_to_send(name)
+    if path := parser_paths().get(name):
+        return _known(name, path)
     found = (find(name) for find in _elsewhere)
     return _MADE_HERE.get(name) or next(filter(None, found), None) or OtherKind(name)
 
