@@ -44,5 +44,5 @@ class Migration(migrations.Migration):
             model_name='deployment',
             index=models.Index(fields=['environment', 'replaced_by', 'id'], name='deployments_in_effect'),
         ),
-        migrations.RunSQL([MARK], migrations.RunSQL.noop),
+        migrations.RunSQL(MARK, migrations.RunSQL.noop),
     ]

@@ -190,7 +190,7 @@ def presets_to_pick() -> list[dict[str, Any]]:
                 for preset in kind.presets
             ],
         }
-        for kind in sorted(kinds_to_send(), key=lambda each: each.title.lower())
+        for kind in kinds_to_send()
         if kind.presets
     ]
 
