@@ -58,7 +58,7 @@ def release_of_now(environment: Environment, artifacts: Collection[str]) -> Rele
 
 
 def way_back(environment: Environment, now: Now, *, artifact: str = "") -> Release | None:
-    """Return the newest release that ran there with other bytes of what arrived last; one query.
+    """Return the newest release that ran there with other bytes of what changed last; one query.
 
     A release of other artifacts alone is no way back: it would leave running what is to go. What was rolled
     back, or barred since, is passed over.
@@ -69,23 +69,20 @@ def way_back(environment: Environment, now: Now, *, artifact: str = "") -> Relea
     """
     if now.number is None:
         return None
-    last = [each for each in now.runs if each.artifact == artifact] or [
-        each for each in now.runs if each.number == now.number
-    ]
-    others = ArtifactVersion.objects.filter(
-        artifact__project=environment.project_id,
-        artifact__name__in=[each.artifact for each in last],
-    ).exclude(digest__in=[each.digest for each in last])
+    named = [each for each in now.runs if each.artifact == artifact]
+    last = named or [each for each in now.runs if each.number == now.number]
     deployed = ChangeRequest.objects.filter(
-        Exists(
-            ReleaseItem.objects.filter(release=OuterRef("release"), artifact_version__in=others)
-        ),
-        environment=environment,
-        state=ChangeRequestState.DEPLOYED,
-    ).annotate(barred=is_barred("release__"))
-    newest = (
-        deployed.filter(barred=False).select_related("release").order_by("-deployed_at").first()
+        environment=environment, state=ChangeRequestState.DEPLOYED
     )
+    to_go = ArtifactVersion.objects.filter(pk__in=[each.version_id for each in last])
+    if not named:  # what another release had there already has not changed
+        before = deployed.exclude(release__content_digest=now.content_digest)
+        to_go = to_go.exclude(Exists(before.filter(release__artifact_versions=OuterRef("pk"))))
+    others = ReleaseItem.objects.filter(
+        release=OuterRef("release"), artifact_version__artifact__in=to_go.values("artifact")
+    ).exclude(artifact_version__digest__in=[each.digest for each in last])
+    ways = deployed.filter(Exists(others)).annotate(barred=is_barred("release__"))
+    newest = ways.filter(barred=False).select_related("release").order_by("-deployed_at").first()
     return newest.release if newest else None
 
 

@@ -215,19 +215,29 @@ def deployments_in_effect(environment_id: int, *, bound: Collection[str], since:
         since: a deployment. What is not bound, and came last before that one, has been given up.
     """
     items = _items([environment_id], None)
+    newest = list(_deciding(items))
     found = {item.deployment for item in items[:1]}
-    carried: set[str | None] = set()
-    settled: set[str | None] = set()
-    for item in items:
-        if bound and item.artifact not in bound and item.deployment < since:
-            continue
-        if item.arrived and item.is_carried and item.artifact not in carried:
-            carried.add(item.artifact)
-            found.add(item.deployment)
-        if (item.is_certain or item.is_in_doubt) and item.artifact not in settled:
-            settled.add(item.artifact)
-            found.add(item.deployment)
+    wanted = {
+        item.artifact
+        for item in items
+        if not bound or item.artifact in bound or item.deployment >= since
+    }
+    # A deployment that stays would tell of older versions of its other artifacts, so their newest stay too.
+    while more := {item.deployment for item in newest if item.artifact in wanted} - found:
+        found |= more
+        wanted |= {item.artifact for item in items if item.deployment in more}
     return found
+
+
+def _deciding(items: Sequence[_Item]) -> Iterator[_Item]:
+    """Yield of each artifact what carried it there last, and what last made it certain or doubtful."""
+    oldest_first = items[::-1]
+    yield from {
+        each.artifact: each for each in oldest_first if each.arrived and each.is_carried
+    }.values()
+    yield from {
+        each.artifact: each for each in oldest_first if each.is_certain or each.is_in_doubt
+    }.values()
 
 
 def _items(environments: Sequence[int], before: int | None) -> list[_Item]:

@@ -5,8 +5,8 @@ from importlib import import_module
 from django.db import connection
 
 from deployments.models import Deployment
-from deployments.rolling_back import pin_of, roll_back
-from deployments.running import runs_in
+from deployments.rolling_back import pin_of, roll_back, way_back
+from deployments.running import deployments_in_effect, runs_in
 from portal.change_requests.story import Story
 from releases.models import ChangeRequest
 from tests.moment.test_moment import at, ran
@@ -73,3 +73,17 @@ def test_what_was_restored_and_then_rolled_back_is_rolled_back_from_its_first_ar
     restored = world.deployed(world.request(bad.release, kind="rollback"))
     world.deployed(roll_back(world.staging, reason="It fails.", by=world.priya))
     assert rolled_back() == [bad, restored]
+
+
+def test_a_release_that_only_adds_an_artifact_takes_no_other_back(world):
+    shipped(world, "payments-api")
+    same = shipped(world, "payments-api").release.artifact_versions.get()
+    world.deployed(world.request(world.release(same, world.version("worker"))))
+    assert way_back(world.staging, runs_in(world.staging.pk)) is None
+
+
+def test_an_older_version_of_what_is_bound_no_more_does_not_come_back(world):
+    arrived = [shipped(world, *each) for each in (("worker", "old"), ("old",), ("payments-api",))]
+    ids = [each.deployments.get().pk for each in arrived]
+    bound = {"worker", "payments-api"}
+    assert deployments_in_effect(world.staging.pk, bound=bound, since=ids[-1]) == set(ids)
