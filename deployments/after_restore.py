@@ -60,7 +60,7 @@ def consequences() -> Consequences:
     lost = [_lost(each) for each in events.filter(type=ReleaseEvent.DEPLOYED).order_by("-pk")]
     overtaken = Q(pk__in=_numbers(events.filter(stream__startswith="change-request/")))
     for project, environment in {each.place for each in lost}:
-        overtaken |= Q(environment__name=environment, project__slug=project)
+        overtaken |= Q(environment__name__now_or_formerly=environment, project__slug=project)
     models = _numbers(events.filter(type=ModelEvent.ALIAS_ORDERED))
     return Consequences(lost, waiting.filter(overtaken), aliases.filter(model__in=models))
 

@@ -22,7 +22,7 @@ def alias_of(environment: Environment) -> str:
     """Return the alias that the portal sets for the environment; empty for none.
 
     Unless somebody chose another: ``champion`` for a project's only production environment, otherwise
-    the environment's own name.
+    the environment's own name: its first one, which whoever loads the model goes on asking for.
     """
     chosen = EnvironmentAlias.objects.filter(environment=environment).first()
     if chosen is not None:
@@ -31,7 +31,8 @@ def alias_of(environment: Environment) -> str:
         others = Environment.objects.filter(project_id=environment.project_id, tier=Tier.PRODUCTION)
         if not others.exclude(pk=environment.pk).exists():
             return CHAMPION
-    return environment.name if ALIAS_FORM.match(environment.name) else ""
+    name = environment.names[0]
+    return name if ALIAS_FORM.match(name) else ""
 
 
 def environment_of(model: RegisteredModel, alias: str) -> Environment | None:

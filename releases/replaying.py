@@ -183,14 +183,16 @@ def _verified(
         return {}
     ended = ChangeRequest.objects.filter(
         project=environment.project_id,
-        environment__name__in=places,
+        environment__in=Environment.objects.called(places),
         release__content_digest__in=digests,
         deployed_at__isnull=False,
     )
     rows = ended.order_by("-deployed_at").values_list(
-        "release__content_digest", "environment__name", "deployed_at"
+        "release__content_digest", "environment__name", "environment__former_names", "deployed_at"
     )
-    return {(digest, name): at for digest, name, at in rows if at}
+    return {
+        (digest, name): at for digest, today, former, at in rows if at for name in (today, *former)
+    }
 
 
 class _Judge:

@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 from functools import reduce
 from typing import TypeAlias
 
-from catalog.models import ArtifactVersion
+from catalog.models import ArtifactVersion, Environment
 from releases.gates import GateOutcome
 from releases.models import ChangeRequest
 from releases.outcomes import GateVerdict
@@ -40,17 +40,20 @@ def verified_before(
     release = change_request.release
     verified = {
         name: (place, since)
-        for name, place, since in ChangeRequest.objects.filter(
-            environment__name__in=requires.verified_in,
+        for today, former, place, since in ChangeRequest.objects.filter(
+            environment__in=Environment.objects.called(requires.verified_in),
             project_id=change_request.project_id,
             release__content_digest=release.content_digest,
             state=ChangeRequestState.DEPLOYED,
         )
         .order_by("deployed_at")
-        .values_list("environment__name", "environment_id", "deployed_at")
+        .values_list(
+            "environment__name", "environment__former_names", "environment_id", "deployed_at"
+        )
+        for name in (today, *former)
     }
     wanted = timedelta(hours=requires.soak_hours or 0)
-    spans = spans_in([place for place, _ in verified.values()], versions) if wanted else []
+    spans = spans_in(list({place for place, _ in verified.values()}), versions) if wanted else []
     answers = []
     for name in requires.verified_in:
         place, since = verified.get(name, (None, None))

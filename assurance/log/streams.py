@@ -4,15 +4,17 @@ from typing import Final
 
 from django.db.models.expressions import RawSQL
 
-_OF_ENVIRONMENT: Final = """
+from catalog.models.project import is_called
+
+_OF_ENVIRONMENT: Final = f"""
 WITH place AS (
     SELECT e.id FROM catalog_environment e JOIN catalog_project p ON p.id = e.project_id
-    WHERE e.name = %s AND p.slug = coalesce(%s, p.slug)
+    WHERE {is_called("e", "%s")} AND p.slug = coalesce(%s, p.slug)
 )
 SELECT 'environment/' || id FROM place
 UNION ALL
 SELECT 'change-request/' || c.number FROM releases_changerequest c JOIN place ON place.id = c.environment_id
-"""
+"""  # noqa: S608 -- constants
 
 
 def streams_of_environment(name: str, project: str | None) -> RawSQL:

@@ -59,11 +59,11 @@ class Membership:
     expires_at: str | None
     event: Event
 
-    def holds_in(self, environment: str, permission: Permission) -> bool:
+    def holds_in(self, environment: Environment, permission: Permission) -> bool:
         """Whether its verbs are about this environment, or about the whole project."""
         if permission not in ENVIRONMENT_PERMISSIONS:
             return True
-        return not self.environments or environment in self.environments
+        return not self.environments or any(name in self.environments for name in environment.names)
 
 
 @dataclass(frozen=True)
@@ -114,7 +114,7 @@ def rights_in(environment: Environment, history: History) -> list[Right]:
     live = _memberships(history)
     members = _members(live, history)
     return [
-        Right(permission, _holders(environment.name, permission, live, members, history))
+        Right(permission, _holders(environment, permission, live, members, history))
         for permission in ASKED
     ]
 
@@ -126,7 +126,7 @@ def administrators(history: History) -> list[User]:
 
 
 def _holders(
-    environment: str,
+    environment: Environment,
     permission: Permission,
     live: Sequence[Membership],
     members: _Members,

@@ -67,7 +67,7 @@ class Running:
 
 def what_ran(environment: Environment, history: History) -> Running:
     """Return what the entries say; as many queries for any history."""
-    here = {"project": history.project, "facts__data__environment": environment.name}
+    here = {"project": history.project, "facts__data__environment__in": environment.names}
     ended = history.events(ReleaseEvent.DEPLOYED).filter(**here).order_by("-pk")
     put = {object_id(event): event for event in history.sound(reversed(list(ended[:_TRIED])))}
     later = history.later(ReleaseEvent.DEPLOYED).filter(**here).order_by("pk").first()

@@ -81,8 +81,8 @@ def ensure_may_have(scope: Scope, reach: Reach) -> None:
 def _refuse_unknown(scope: Scope) -> None:
     if scope.project and not Project.objects.filter(slug=scope.project).exists():
         raise PackRefused("There is no such project.", field="project")
-    places = Environment.objects.filter(project__slug=scope.project, name=scope.environment)
-    if scope.environment and not places.exists():
+    places = Environment.objects.filter(project__slug=scope.project)
+    if scope.environment and not places.called([scope.environment]).exists():
         raise PackRefused("The project has no such environment.", field="environment")
     if missing := sorted(set(scope.change_requests or ()) - _there(scope)):
         where = f" in {scope.environment}" if scope.environment else ""
@@ -98,7 +98,7 @@ def _there(scope: Scope) -> set[int]:
     if scope.project:
         found = found.filter(project__slug=scope.project)
     if scope.environment:
-        found = found.filter(environment__name=scope.environment)
+        found = found.filter(environment__name__now_or_formerly=scope.environment)
     return set(found.values_list("number", flat=True))
 
 

@@ -41,8 +41,10 @@ WITH said AS (
         '{CatalogEvent.MEMBERSHIP_EXPIRED}')
 ), given AS (
     SELECT number, project, who, role, data ->> 'expires_at' AS expires_at,
-        (SELECT string_agg(name, ' ' ORDER BY name COLLATE "C")
-            FROM {LISTED_IN.format("data -> 'environments'")} AS name) AS places
+        (SELECT string_agg(coalesce(e.name, called), ' ' ORDER BY coalesce(e.name, called) COLLATE "C")
+            FROM {LISTED_IN.format("data -> 'environments'")} AS called
+            LEFT JOIN catalog_environment e ON called = ANY(e.former_names)
+                AND e.project_id = (SELECT id FROM catalog_project WHERE slug = said.project)) AS places
     FROM said WHERE type = '{CatalogEvent.MEMBERSHIP_GIVEN}'
 ), ended AS (
     SELECT * FROM said WHERE type <> '{CatalogEvent.MEMBERSHIP_GIVEN}'

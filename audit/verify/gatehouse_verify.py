@@ -1696,15 +1696,6 @@ class Change:
         }
         return approval in said_yes and approval not in map(str, self.approvals)
 
-    def is_in(self, scope: dict[str, Any]) -> bool:
-        """Return whether the scope of a pack takes it in."""
-        wanted = scope.get("change_requests")
-        return (
-            scope.get("project") in (None, self.body.get("project"))
-            and scope.get("environment") in (None, self.data.get("environment"))
-            and (wanted is None or self.number in wanted)
-        )
-
 
 class Story:
     """Takes events in the order of the log and says what must not have happened."""
@@ -1863,8 +1854,10 @@ class Story:
     def _place_changed(self, _c: Any, _e: Event, body: dict[str, Any], data: Any) -> None:
         place = body["object"]["label"]
         if "name" in data["changed"]:
-            before = f"{place.rpartition('/')[0]}/{data['changed']['name'][0]}"
-            self._places[place] = self._places.pop(before, {})
+            project = place.rpartition("/")[0]
+            self._places[place] = self._places.pop(f"{project}/{data['changed']['name'][0]}", {})
+            for former in data.get("former_names", ()):
+                self._places[f"{project}/{former}"] = self._places[place]
         if "tier" in data["changed"]:
             self._places[place]["tier"] = data["changed"]["tier"][1]
 
@@ -1952,6 +1945,17 @@ class Story:
             "first_leaf": change.index,
             "last_leaf": change.last,
         }
+
+    def is_in(self, change: Change, scope: dict[str, Any]) -> bool:
+        """Return whether the scope of a pack takes it in, under any name that its environment had."""
+        project, wanted = change.body.get("project"), scope.get("change_requests")
+        asked, then = scope.get("environment"), change.data.get("environment")
+        is_same = self._places[f"{project}/{asked}"] is self._places[f"{project}/{then}"]
+        return (
+            scope.get("project") in (None, project)
+            and (asked is None or is_same)
+            and (wanted is None or change.number in wanted)
+        )
 
     def policies_of(self, change: Change) -> set[tuple[Any, Any]]:
         """Return each policy that was ever in force where the change went, with its digest."""
@@ -2411,7 +2415,7 @@ class Pack:
 
     def _none_is_missing(self, listed: set[int]) -> None:
         for number, change in self.story.changes.items():
-            if number not in listed and change.active and change.is_in(self.scope):
+            if number not in listed and change.active and self.story.is_in(change, self.scope):
                 self.report.wrong(
                     "change requests", f"CR-{number} is in the log and not in the list."
                 )
@@ -2698,7 +2702,7 @@ class Pack:
             except Refused as error:
                 self.report.wrong("whole log", f"Entry {index}: {error}")
                 continue
-            if change is not None and change.is_in(self.scope):
+            if change is not None and self.story.is_in(change, self.scope):
                 found.add(f"CR-{change.number}")
         for label in sorted(found - listed):
             self.report.wrong(

@@ -5,13 +5,14 @@ from django.db.models import Max
 
 from audit.record import record
 from catalog.audit_events import CatalogEvent
+from catalog.environment_names import check_name_is_free
 from catalog.errors import AlreadyExists
 from catalog.grants import sync_grants
 from catalog.locking import locked
 from catalog.models import Environment, Project, User
 from catalog.path import check_position
 from catalog.permissions import Permission, check_in_use, require
-from catalog.validation import check_fields, refusing_duplicates
+from catalog.validation import check_fields
 
 
 @transaction.atomic(durable=True)
@@ -39,8 +40,8 @@ def create_environment(
     if taken_by:
         sentence = f"Position {position} of the path is {taken_by.name}'s; choose another."
         raise AlreadyExists(sentence, fields={"position": [sentence]})
-    with refusing_duplicates("name", f"{project.slug} has an environment {name!r} already."):
-        environment.save(force_insert=True)
+    check_name_is_free(environment)
+    environment.save(force_insert=True)
     sync_grants(project)
     record(
         CatalogEvent.ENVIRONMENT_CREATED,

@@ -49,7 +49,10 @@ class Endpoint(GenericAPIView[Any]):
             NotFound: there is none, or the caller may not see its project.
         """
         visible = Environment.objects.visible_to(self.caller).select_related("project")
-        return one(visible.filter(project__slug=slug, name=name), f"no environment {slug}/{name}")
+        return one(
+            visible.filter(project__slug=slug, name__now_or_formerly=name),
+            f"no environment {slug}/{name}",
+        )
 
     def body(
         self, serializer: type[serializers.Serializer[Any]], *, partial: bool = False

@@ -23,6 +23,11 @@ class EnvironmentSerializer(serializers.Serializer[Any]):
     id = serializers.IntegerField()
     project = serializers.CharField(source="project.slug")
     name = serializers.CharField()
+    former_names = serializers.ListField(
+        child=serializers.CharField(),
+        source="other_names",
+        help_text="It answers to these as well.",
+    )
     tier = serializers.ChoiceField(Tier.choices)
     position = serializers.IntegerField()
     created_at = serializers.DateTimeField()

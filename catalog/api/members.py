@@ -110,7 +110,11 @@ def _named(project: Project, fields: dict[str, Any]) -> dict[str, Any]:
     named: dict[str, Any] = {
         "role": _known("role", fields["role"], Role.objects.filter(slug=fields["role"])),
         "environments": [
-            _known("environments", name, Environment.objects.filter(project=project, name=name))
+            _known(
+                "environments",
+                name,
+                Environment.objects.filter(project=project, name__now_or_formerly=name),
+            )
             for name in dict.fromkeys(names)
         ],
         "expires_at": fields.get("expires_at"),

@@ -1,9 +1,11 @@
 """Projects and their environments: the two things that own, and on which permissions are held."""
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from django.conf import settings
 from django.contrib.postgres.expressions import ArraySubquery
+from django.contrib.postgres.fields import ArrayField
 from django.core.validators import RegexValidator
 from django.db import models
 from django.utils import timezone
@@ -127,12 +129,32 @@ class Tier(models.TextChoices):
     PRODUCTION = "production", "Production"
 
 
+class NowOrFormerly(models.Lookup):  # type: ignore[type-arg]  # generic in the stubs only
+    """``name__now_or_formerly="staging"`` finds an environment also after it was renamed."""
+
+    lookup_name = "now_or_formerly"
+
+    def as_sql(self, compiler: Any, connection: Any) -> tuple[str, Any]:
+        """Ask both columns of the row."""
+        name, parameters = self.process_rhs(compiler, connection)
+        return is_called(compiler.quote_name_unless_alias(self.lhs.alias), name), parameters
+
+
+def is_called(table: str, name: str) -> str:
+    """Return in SQL that an environment has that name, or had it."""
+    return f"{name} = ANY({table}.former_names || {table}.name)"
+
+
 class EnvironmentQuerySet(models.QuerySet["Environment"]):
     """Reads of environments."""
 
     def visible_to(self, user: "User") -> "EnvironmentQuerySet":
         """Return the environments of the projects this account may see."""
         return self.filter(project__in=Project.objects.visible_to(user))
+
+    def called(self, names: Sequence[str]) -> "EnvironmentQuerySet":
+        """Return those that have one of the names, or had it."""
+        return self.filter(models.Q(name__in=names) | models.Q(former_names__overlap=list(names)))
 
     def in_use(self) -> "EnvironmentQuerySet":
         """Return those that were not retired."""
@@ -144,6 +166,11 @@ class Environment(models.Model):
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="environments")
     name = models.CharField(max_length=63, validators=[SLUG])
+    name.register_lookup(NowOrFormerly)
+    former_names = ArrayField(
+        models.CharField(max_length=63), default=list, db_default=[], editable=False
+    )
+    """It answers to these as well, the first one first; no other environment of the project gets them."""
     tier = models.CharField(max_length=12, choices=Tier)
     position = models.PositiveSmallIntegerField()
     created_at = models.DateTimeField(auto_now_add=True)
@@ -175,6 +202,16 @@ class Environment(models.Model):
 
     def __str__(self) -> str:
         return self.name
+
+    @property
+    def names(self) -> list[str]:
+        """All that it answers to, the first one first."""
+        return list(dict.fromkeys([*self.former_names, self.name]))
+
+    @property
+    def other_names(self) -> list[str]:
+        """The same without that of today, to which it may have come back."""
+        return [each for each in self.former_names if each != self.name]
 
     @property
     def audit_stream(self) -> str:

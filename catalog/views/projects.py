@@ -215,7 +215,7 @@ class EnvironmentPart(ProjectPage):
             .annotate(permissions=permissions_column(self.caller))
         )
         found = get_object_or_404(
-            visible, project__slug=self.kwargs["slug"], name=self.kwargs["name"]
+            visible, project__slug=self.kwargs["slug"], name__now_or_formerly=self.kwargs["name"]
         )
         granted = found.permissions  # type: ignore[attr-defined]  # annotated
         self._held_along = permissions_of(orjson.loads(granted), self.caller)

@@ -1,18 +1,21 @@
-"""Another name for an environment, as long as nothing knows it by the old one."""
-
-from collections.abc import Iterator
+"""Another name for an environment, which goes on answering to the old one (docs/adr/0036)."""
 
 from django.db import transaction
-from django.utils import timezone
+from django.db.models import Q, QuerySet
 
 from audit.record import record
 from catalog.audit_events import CatalogEvent
+from catalog.environment_names import check_name_is_free
 from catalog.errors import InvalidInput
 from catalog.locking import locked
 from catalog.models import Environment, Membership, User
 from catalog.permissions import Permission, require
-from catalog.validation import apply_changes, in_words, refusing_duplicates
-from releases.models import ChangeRequest, Period
+from catalog.validation import apply_changes, in_words
+from deployments.closing import refuse_under_way
+from models_registry.models import Finding
+from releases.gates.references import members_read
+from releases.models import ChangeRequest, Period, PeriodKind
+from releases.policy_document import Policy
 
 
 @transaction.atomic(durable=True)
@@ -21,8 +24,9 @@ def rename_environment(environment: Environment, *, name: str, by: User) -> Envi
 
     Raises:
         NotPermitted: without ``manage_project``.
-        InvalidInput: the name does not fit, or the old one stands in what people signed or set.
-        AlreadyExists: another environment of the project has the name.
+        InvalidInput: the name does not fit, or other rules would hold under it.
+        AlreadyExists: another environment of the project has the name, or had it.
+        WrongMoment: something is under way there: its signatures are for the old name.
     """
     project = locked(environment.project)
     environment = locked(environment)
@@ -31,32 +35,54 @@ def rename_environment(environment: Environment, *, name: str, by: User) -> Envi
     changed = apply_changes(environment, {"name": name})
     if not changed:
         return environment
-    if why := next(_known_by(environment, before), None):
-        raise InvalidInput.of(
-            "name",
-            f"{before} stands in {why}, so the name stays. Add another environment and retire this one: both "
-            "keep their history.",
-        )
-    sentence = f"{project.slug} has an environment {name!r} already."
-    with refusing_duplicates("name", sentence):
-        environment.save(update_fields=["name"])
+    check_name_is_free(environment)
+    refuse_under_way([environment])
+    _refuse_other_rules(environment)
+    if before not in environment.former_names and _is_known_by(environment, before):
+        environment.former_names.append(before)
+    environment.save(update_fields=["name", "former_names"])
     record(
         CatalogEvent.ENVIRONMENT_CHANGED,
         subject=environment,
         by=by,
         what=in_words(changed),
         changed=changed,
+        former_names=environment.former_names,
         path=list(project.environments.order_by("position").values_list("name", flat=True)),
     )
     return environment
 
 
-def _known_by(environment: Environment, name: str) -> Iterator[str]:
-    """Yield what would not find it any more, or would be wrong."""
-    if ChangeRequest.objects.filter(environment=environment).exists():
-        yield "what people asked for and signed"
-    if Membership.objects.live().filter(environments=environment).exists():
-        yield "a role that holds there only"
-    periods = Period.objects.standing().filter(environment_names__contains=[name])
-    if periods.exclude(ends_at__lt=timezone.now(), recurrence="").exists():
-        yield "a freeze or a change window"
+def _refuse_other_rules(environment: Environment) -> None:
+    """Whoever manages a project does not get around what somebody else put in force."""
+    in_force = environment.policy_activations.filter(ended_at=None).first()
+    for gate in Policy.from_document(in_force.policy_version.document).gates if in_force else ():
+        read = members_read(gate.expression, "environment")
+        if read is None or "name" in read:
+            raise InvalidInput.of(
+                "name",
+                f"The gate {gate.name} of the policy in force reads the environment's name, and might let "
+                "other things through under a new one. Put a version in force that does without it first.",
+            )
+    window = _periods(environment, environment.name).filter(kind=PeriodKind.WINDOW).first()
+    if window and environment.name not in environment.former_names:
+        raise InvalidInput.of(
+            "name",
+            f"The change window {window.name} is for environments called {environment.name}, and would open "
+            "this one too. Choose another name, or let the window be changed first.",
+        )
+
+
+def _is_known_by(environment: Environment, name: str) -> bool:
+    """Return whether anything goes by the name; one that was only mistyped is free again."""
+    return (
+        ChangeRequest.objects.filter(environment=environment).exists()
+        or Membership.objects.filter(environments=environment).exists()
+        or Finding.objects.filter(environment=environment).exists()
+        or _periods(environment, name).exists()
+    )
+
+
+def _periods(environment: Environment, name: str) -> QuerySet[Period]:
+    here = Q(project_ids=[]) | Q(project_ids__contains=[environment.project_id])
+    return Period.objects.standing().filter(here, environment_names__contains=[name])

@@ -87,7 +87,7 @@ class RenameView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str, name: str) -> Response:
-        """Until somebody has asked for a change there: then the name stands in what people signed."""
+        """While no change is under way there. It keeps its history, and answers to the former name too."""
         environment = self.environment(slug, name)
         done = rename_environment(environment, **self.body(RenamingSerializer), by=self.caller)
         return Response(EnvironmentSerializer(done).data)

@@ -79,7 +79,7 @@ class DeploymentFilter(filters.FilterSet):
     """Which deployments."""
 
     project = filters.CharFilter("environment__project__slug")
-    environment = filters.CharFilter("environment__name")
+    environment = filters.CharFilter("environment__name", "now_or_formerly")
     state = filters.MultipleChoiceFilter(choices=DeploymentState.choices)
     change_request = filters.CharFilter(method="of_change_request")
 

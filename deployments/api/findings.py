@@ -71,7 +71,7 @@ class FoundFilter(filters.FilterSet):
 
     state = filters.ChoiceFilter(choices=FindingState.choices)
     project = filters.CharFilter("project__slug")
-    environment = filters.CharFilter("environment__name")
+    environment = filters.CharFilter("environment__name", "now_or_formerly")
     kind = filters.CharFilter("kind")
     severity = filters.MultipleChoiceFilter(choices=Severity.choices)
 

@@ -85,7 +85,7 @@ def courses_of(environment: Environment, arrivals: Sequence[Arrival]) -> list[Co
     ).order_by("-id")
     newest = rows.values_list("artifact_version", "added_at", "facts")[:MOST_REPORTS]
     for version, at, facts in reversed(newest):
-        if facts.get("environment", environment.name) == environment.name:
+        if facts.get("environment", environment.name) in environment.names:
             reports[version].append((at, dict(_numbers(facts))))
     points: dict[str, list[Point]] = defaultdict(list)
     for arrival in arrivals:

@@ -26,7 +26,9 @@ def environment_of(source: SignalSource, labels: Mapping[str, str]) -> Environme
         environments = environments.filter(project=source.project_id)
     if name := labels.get(ENVIRONMENT):
         slug = labels.get(PROJECT)
-        named = environments.filter(name=name, **({"project__slug": slug} if slug else {}))
+        named = environments.filter(
+            name__now_or_formerly=name, **({"project__slug": slug} if slug else {})
+        )
         return _only(named)
     namespace = next((labels[each] for each in NAMESPACES if labels.get(each)), "")
     if not namespace:

@@ -59,7 +59,7 @@ class FindingFilter(filters.FilterSet):
     kind = filters.MultipleChoiceFilter(choices=FindingKind.choices)
     state = filters.ChoiceFilter(choices=FindingState.choices)
     model = filters.CharFilter("model__name")
-    environment = filters.CharFilter("environment__name")
+    environment = filters.CharFilter("environment__name", "now_or_formerly")
 
 
 class FindingsView(Endpoint):

@@ -91,7 +91,7 @@ class ChangesFilter(forms.Form):
         columns = {
             "project__slug": asked["project"],
             "environment__tier": asked["tier"],
-            "environment__name": asked["environment"],
+            "environment__name__now_or_formerly": asked["environment"],
             "state__in": _OPEN if asked["state"] == "open" else [*filter(None, [asked["state"]])],
             "requested_at__gte": begin_of(asked["since"]) if asked["since"] else None,
             "requested_at__lt": end_of(asked["until"]) if asked["until"] else None,

@@ -32,7 +32,7 @@ def activate_policy(
     require(Permission.ACTIVATE_POLICY, by, locked)
     if policy_version.state != PolicyVersion.State.PUBLISHED:
         raise PolicyRefused.of("version", "A draft cannot be put in force. Publish it first.")
-    if locked.name in Policy.from_document(policy_version.document).requires.verified_in:
+    if set(locked.names) & set(Policy.from_document(policy_version.document).requires.verified_in):
         raise PolicyRefused.of(
             "environment",
             f"{policy_version} wants a release to be verified in {locked.name} before, so no new one could "

@@ -11,6 +11,7 @@ from django_filters import rest_framework as filters
 
 from catalog.api.listing import UTC, Fetch, Listing, checked
 from catalog.models import Project, User
+from catalog.models.project import is_called
 from releases.models import ChangeKind, ChangeRequest
 from releases.seen import AMONG_VISIBLE_PROJECTS, parameters_of
 from releases.states import ChangeRequestState
@@ -20,7 +21,7 @@ class ChangeRequestFilter(filters.FilterSet):
     """Which change requests. What they mean in SQL is said in ``LISTING``."""
 
     project = filters.CharFilter("project__slug")
-    environment = filters.CharFilter("environment__name")
+    environment = filters.CharFilter("environment__name", "now_or_formerly")
     state = filters.MultipleChoiceFilter(choices=ChangeRequestState.choices)
     kind = filters.ChoiceFilter(choices=ChangeKind.choices)
     release = filters.CharFilter("release__version")
@@ -65,7 +66,8 @@ LISTING: Final = Listing(
         "of": "cr.project_id = %(of)s",
         "project": "cr.project_id = (SELECT id FROM catalog_project WHERE slug = %(project)s)",
         "environment": (
-            "cr.environment_id IN (SELECT id FROM catalog_environment WHERE name = %(environment)s)"
+            "cr.environment_id IN (SELECT id FROM catalog_environment en "  # noqa: S608 -- constants
+            f"WHERE {is_called('en', '%(environment)s')})"
         ),
         "kind": "cr.kind = %(kind)s",
         "release": "cr.release_id IN (SELECT id FROM releases_release WHERE version = %(release)s)",

@@ -107,7 +107,9 @@ class ProjectChangeRequestsView(ChangeRequestEndpoint):
         project = self.project(slug)
         fields = self.body(NewChangeRequestSerializer)
         release = release_named(project, fields.pop("release"))
-        environment = project.environments.filter(name=fields["environment"]).first()
+        environment = project.environments.filter(
+            name__now_or_formerly=fields["environment"]
+        ).first()
         if environment is None:
             raise InvalidInput.of(
                 "environment", f"{slug} has no environment {fields['environment']!r:.80}."

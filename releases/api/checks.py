@@ -65,7 +65,9 @@ class CheckView(Endpoint):
         """Creates nothing. The answer is as if you asked for the change now."""
         project = self.project(slug)
         asked = self.body(CheckSerializer)
-        environment = project.environments.filter(name=asked["environment"]).first()
+        environment = project.environments.filter(
+            name__now_or_formerly=asked["environment"]
+        ).first()
         if environment is None:
             raise InvalidInput.of(
                 "environment", f"{slug} has no environment {asked['environment']!r:.80}."

@@ -159,7 +159,7 @@ class VersionComparisonView(Endpoint):
         )
         asked = request.query_params.get("environment", "")
         against = compared_in(version, asked) if is_compared(version) else None
-        if against is None or (asked and against.environment.name != asked):
+        if against is None or (asked and asked not in against.environment.names):
             raise InvalidInput.of("environment", self._why(version, asked))
         return Response(comparison_document(against.comparison, against.environment.name))
 

@@ -69,7 +69,7 @@ class WaiverFilter(filters.FilterSet):
     """Which waivers."""
 
     project = filters.CharFilter("environment__project__slug")
-    environment = filters.CharFilter("environment__name")
+    environment = filters.CharFilter("environment__name", "now_or_formerly")
     standing = filters.BooleanFilter(method="by_standing")
 
     def by_standing(self, waivers: QuerySet[Waiver], _name: str, value: object) -> QuerySet[Waiver]:

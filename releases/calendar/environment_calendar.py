@@ -43,7 +43,7 @@ SELECT standing.*, e.id FROM catalog_environment e, LATERAL (
         AND (p.kind = 'window' OR p.starts_at <= %(until)s AND (p.over_at IS NULL OR p.over_at > %(at)s))
         AND (cardinality(p.project_ids) = 0 OR e.project_id = ANY(p.project_ids))
         AND (cardinality(p.tiers) = 0 OR e.tier = ANY(p.tiers))
-        AND (cardinality(p.environment_names) = 0 OR e.name = ANY(p.environment_names))
+        AND (cardinality(p.environment_names) = 0 OR (e.former_names || e.name) && p.environment_names)
     OFFSET 0
 ) standing
 WHERE e.id = ANY(%(environments)s)

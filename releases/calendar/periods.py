@@ -108,10 +108,12 @@ def _check_environments(period: Period) -> None:
     """A name that no environment has would hold nothing, and nobody would notice."""
     if not period.environment_names:
         return
-    places = Environment.objects.filter(name__in=period.environment_names)
+    places = Environment.objects.called(period.environment_names)
     if period.project_ids:
         places = places.filter(project__in=period.project_ids)
-    missing = sorted(set(period.environment_names) - set(places.values_list("name", flat=True)))
+    missing = sorted(
+        set(period.environment_names) - {name for each in places for name in each.names}
+    )
     if missing:
         raise InvalidInput.of("environments", f"No environment there is called {missing[0]!r:.80}.")
 

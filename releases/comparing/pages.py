@@ -94,7 +94,7 @@ def _chosen(
     version: ArtifactVersion,
     asked: str,
 ) -> Environment:
-    named = next((each for each in path if each.name == asked), None)
+    named = next((each for each in path if asked in each.names), None)
     if named is not None:
         return named
     others = [

@@ -165,7 +165,7 @@ class Period(models.Model):
         if self.tiers:
             about &= models.Q(environment__tier__in=self.tiers)
         if self.environment_names:
-            about &= models.Q(environment__name__in=self.environment_names)
+            about &= models.Q(environment__in=Environment.objects.called(self.environment_names))
         return about
 
     @property

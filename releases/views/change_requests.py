@@ -79,7 +79,9 @@ def _matching(
         requests = requests.filter(state__in=UNDER_WAY)
     elif state:
         requests = requests.filter(state=state)
-    return requests.filter(environment__name=environment) if environment else requests
+    return (
+        requests.filter(environment__name__now_or_formerly=environment) if environment else requests
+    )
 
 
 class NewChangeRequest(FormPage, ProjectPage):

@@ -4,20 +4,18 @@ import pytest
 
 from audit.models import Event
 from catalog.actions.create_environment import create_environment
-from catalog.errors import AlreadyExists, InvalidInput, NotPermitted, WrongMoment
+from catalog.errors import InvalidInput, NotPermitted, WrongMoment
 from catalog.models import EnvironmentUserObjectPermission, Project
 from catalog.permissions import Permission, allowed
 from deployments.actions.archive_project import archive_project
 from deployments.actions.reinstate_environment import reinstate_environment
-from deployments.actions.rename_environment import rename_environment
 from deployments.actions.retire_environment import retire_environment
 from deployments.actions.unarchive_project import unarchive_project
 from deployments.findings.writing import open_finding
 from models_registry.models import Finding, Severity
-from releases.actions.set_period import set_period
 from releases.actions.withdraw import withdraw
 from releases.checking import would_go
-from releases.models import ChangeRequest, Release, Review
+from releases.models import Release, Review
 from tests.releases.scene import in_an_hour, make_scene
 
 WHY = "The customer has left."
@@ -120,29 +118,6 @@ def test_only_those_who_manage_the_project_close_it_and_each_says_why(scene):
             back(thing, by=scene.priya)
         with pytest.raises(WrongMoment):
             back(thing, by=scene.olga)
-
-
-def test_an_environment_is_renamed_until_its_name_stands_in_what_people_signed(scene):
-    renamed = rename_environment(scene.staging, name="pre-production", by=scene.olga)
-    assert (renamed.name, events(renamed)) == ("pre-production", ["catalog.environment_changed"])
-    with pytest.raises(AlreadyExists, match="has an environment 'production' already"):
-        rename_environment(renamed, name="production", by=scene.olga)
-    with pytest.raises(InvalidInput):
-        rename_environment(renamed, name="Not A Name", by=scene.olga)
-    scene.request(environment=renamed)
-    with pytest.raises(InvalidInput, match="pre-production stands in what people asked for"):
-        rename_environment(renamed, name="staging", by=scene.olga)
-    assert ChangeRequest.objects.get().environment.name == "pre-production"
-
-
-def test_a_name_stays_that_a_freeze_or_a_role_goes_by(scene):
-    scene.person("nina", "developer", environments=[scene.staging])
-    with pytest.raises(InvalidInput, match="staging stands in a role that holds there only"):
-        rename_environment(scene.staging, name="pre", by=scene.olga)
-    about = {"name": "Year end", "reason": WHY, "projects": [scene.project]}
-    set_period("freeze", **about, environments=["production"], ends_at=in_an_hour(), by=scene.priya)
-    with pytest.raises(InvalidInput, match="production stands in a freeze or a change window"):
-        rename_environment(scene.production, name="prod", by=scene.olga)
 
 
 def test_a_page_that_would_change_a_retired_environment_says_so_whoever_opens_it(scene, client):

@@ -20,6 +20,7 @@ from catalog.errors import InvalidInput, NotPermitted
 from catalog.log_readers import Reach
 from catalog.models import ArtifactVersion, Environment, Membership, Role
 from catalog.permissions import Permission
+from deployments.actions.rename_environment import rename_environment
 from deployments.models import Deployment
 from deployments.running import runs_in
 from releases.models import ChangeRequest, Release, Statement
@@ -76,6 +77,18 @@ def test_an_artifact_that_later_releases_leave_alone_goes_on_running(world):
     now = {each.artifact: each.version for each in runs_in(world.staging.pk).runs}
     assert ran(moment) == now
     assert set(now) == {"payments-api", "worker"}
+
+
+def test_what_ran_and_who_might_deploy_is_known_after_a_rename(world):
+    factories.member("dana", world.project, "release-manager", environments=[world.staging])
+    first, then = world.deployed(), timezone.now()
+    world.staging = rename_environment(world.staging, name="rehearsal", by=world.oskar)
+    second = world.deployed()
+    before, now = at(world, then), at(world)
+    assert (before.running.newest, now.running.newest) == (first, second)
+    assert before.running.until == now.running.since
+    assert "Dana" in holders(now, Permission.DEPLOY)
+    assert before.problems == now.problems == []
 
 
 def test_what_failed_or_ran_elsewhere_did_not_run_here(world):

@@ -4,6 +4,7 @@ from typing import Final
 
 from assurance.controls.check import Check, CheckSource
 from assurance.controls.checks.log import IN_PERIOD, IN_PROJECTS
+from assurance.in_environment import IN_ENVIRONMENT
 
 _TOKEN_DAYS: Final = 366
 """A token that lasts longer is an exception."""
@@ -107,7 +108,7 @@ SELECT 'environment' AS about, p.slug || '/' || en.name AS id, p.slug || '/' || 
     1::bigint AS cases
 FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id
 WHERE en.tier = 'production' AND {IN_PROJECTS.format("p.slug")}
-    AND (%(environment)s::text IS NULL OR en.name = %(environment)s)
+    AND {IN_ENVIRONMENT}
 """
 
 SOURCE: Final = CheckSource(

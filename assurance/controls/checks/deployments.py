@@ -8,7 +8,7 @@ from typing import Final
 
 from assurance.controls.check import Check, CheckSource
 from assurance.controls.checks.log import IN_PERIOD, IN_PROJECTS
-from assurance.controls.checks.releases import IN_ENVIRONMENT
+from assurance.in_environment import IN_ENVIRONMENT
 from assurance.rules import approved_first, emergency_reviewed, own_change
 from releases.outcomes import GateVerdict
 
@@ -23,7 +23,7 @@ FROM deployments_deployment d
     JOIN catalog_environment en ON en.id = d.environment_id
     JOIN catalog_project p ON p.id = cr.project_id
 WHERE {IN_PERIOD.format("d.started_at")} AND {IN_PROJECTS.format("p.slug")}
-    AND {IN_ENVIRONMENT.format("en.name")}
+    AND {IN_ENVIRONMENT}
 """
 
 _CHANGES: Final = """

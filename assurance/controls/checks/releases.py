@@ -4,9 +4,7 @@ from typing import Final
 
 from assurance.controls.check import Check, CheckSource
 from assurance.controls.checks.log import IN_PERIOD, IN_PROJECTS
-
-IN_ENVIRONMENT: Final = "(%(environment)s::text IS NULL OR {0} = %(environment)s)"
-"""Of a column of environments' names."""
+from assurance.in_environment import IN_ENVIRONMENT
 
 REVIEWED_WITHIN_DAYS: Final = 92
 """A quarter: a project whose access nobody looked through for longer is an exception, a new one is not."""
@@ -21,7 +19,7 @@ FROM releases_policyactivation a
     JOIN catalog_environment en ON en.id = a.environment_id
     JOIN catalog_project p ON p.id = en.project_id
 WHERE {IN_PERIOD.format("a.activated_at")} AND {IN_PROJECTS.format("p.slug")}
-    AND {IN_ENVIRONMENT.format("en.name")}
+    AND {IN_ENVIRONMENT}
 """
 
 _RECORDED: Final = """
@@ -46,7 +44,7 @@ SELECT 'environment' AS about, p.slug || '/' || en.name AS id, p.slug || '/' || 
         WHERE a.environment_id = en.id AND a.ended_at IS NULL) AS holds,
     'No policy is in force there. Nothing can be carried out without one.' AS why, 1::bigint AS cases
 FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id
-WHERE {IN_PROJECTS.format("p.slug")} AND {IN_ENVIRONMENT.format("en.name")}
+WHERE {IN_PROJECTS.format("p.slug")} AND {IN_ENVIRONMENT}
 """
 
 _SIGNATURES: Final = f"""
@@ -59,7 +57,7 @@ FROM releases_approval a
     JOIN catalog_project p ON p.id = cr.project_id
     JOIN catalog_user u ON u.id = a.person_id
 WHERE {IN_PERIOD.format("a.given_at")} AND {IN_PROJECTS.format("p.slug")}
-    AND {IN_ENVIRONMENT.format("en.name")}
+    AND {IN_ENVIRONMENT}
 """
 
 _MANIFEST: Final = """
@@ -88,7 +86,7 @@ FROM releases_changerequest cr
     JOIN catalog_project p ON p.id = cr.project_id
     JOIN catalog_environment en ON en.id = cr.environment_id
 WHERE {IN_PERIOD.format("cr.requested_at")} AND {IN_PROJECTS.format("p.slug")}
-    AND {IN_ENVIRONMENT.format("en.name")}
+    AND {IN_ENVIRONMENT}
 """
 
 _REVIEWED: Final = f"""

@@ -32,12 +32,11 @@ _ENDED_UNDONE: Final = "'rejected', 'expired', 'withdrawn', 'superseded'"
 
 _DEPLOYMENTS: Final = f"""
 WITH {CHOSEN}, {_STARTED}
-SELECT d.id AS deployment, 'CR-' || c.number AS change_request, c.project, en.name AS environment,
+SELECT d.id AS deployment, 'CR-' || c.number AS change_request, c.project, c.environment,
     t.executor, d.state, d.started_at, d.finished_at, d.reason,
     coalesce(s.approved, false) AS approved_before, s.uid AS event, s.idx AS leaf_index
 FROM chosen c
     JOIN deployments_deployment d ON d.change_request_id = c.number
-    JOIN catalog_environment en ON en.id = d.environment_id
     LEFT JOIN deployments_target t ON t.environment_id = d.environment_id
     LEFT JOIN started s ON s.deployment = d.id::text
 ORDER BY d.id
@@ -45,12 +44,11 @@ ORDER BY d.id
 
 _WITHOUT_APPROVAL: Final = f"""
 WITH {CHOSEN}, {_STARTED}
-SELECT d.id AS deployment, 'CR-' || c.number AS change_request, c.project, en.name AS environment, cr.kind,
+SELECT d.id AS deployment, 'CR-' || c.number AS change_request, c.project, c.environment, cr.kind,
     d.state, d.started_at, s.uid AS event, s.idx AS leaf_index
 FROM chosen c
     JOIN releases_changerequest cr ON cr.number = c.number
     JOIN deployments_deployment d ON d.change_request_id = c.number
-    JOIN catalog_environment en ON en.id = d.environment_id
     LEFT JOIN started s ON s.deployment = d.id::text
 WHERE NOT coalesce(s.approved, false)
 ORDER BY d.id
@@ -58,14 +56,13 @@ ORDER BY d.id
 
 _WITHOUT_DEPLOYMENT: Final = f"""
 WITH {CHOSEN}, {_GRANTED}
-SELECT 'CR-' || c.number AS change_request, c.project, en.name AS environment, cr.kind,
+SELECT 'CR-' || c.number AS change_request, c.project, c.environment, cr.kind,
     r.version AS release, g.rules_met_at, cr.state, cr.state_since, cr.not_before, cr.expires_at,
     cr.state IN ({_STILL_OPEN}) AS may_still_be_deployed
 FROM granted g
     JOIN chosen c ON c.number = g.number
     JOIN releases_changerequest cr ON cr.number = c.number
     JOIN releases_release r ON r.id = c.release_id
-    JOIN catalog_environment en ON en.id = c.environment_id
 ORDER BY c.number
 """
 

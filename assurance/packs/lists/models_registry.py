@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from assurance.in_environment import IN_ENVIRONMENT
 from assurance.packs.lists.log import SEALED
 from assurance.packs.population import Population, PopulationSource, Reconciliation
 
@@ -9,7 +10,9 @@ _IN_PROJECT: Final = "(%(project)s::text IS NULL OR {} = %(project)s)"
 
 _FINDINGS: Final = f"""
 SELECT f.id AS finding, p.slug AS project, m.name AS model, v.number AS model_version,
-    en.name AS environment, f.kind, f.sentence, f.state, f.found_at, f.settled_at,
+    CASE WHEN e.facts #>> '{{data,environment}}' = ANY(en.former_names)
+        THEN e.facts #>> '{{data,environment}}' ELSE en.name END AS environment,
+    f.kind, f.sentence, f.state, f.found_at, f.settled_at,
     u.pseudonym AS settled_by, e.uid AS event, {SEALED} AS leaf_index
 FROM models_registry_finding f
     JOIN models_registry_registeredmodel m ON m.id = f.model_id
@@ -22,7 +25,7 @@ FROM models_registry_finding f
         AND e.facts #>> '{{data,finding}}' = f.id::text
     LEFT JOIN audit_leaf l ON l.event_id = e.id
 WHERE {_IN_PROJECT.format("p.slug")}
-    AND (%(environment)s::text IS NULL OR en.name = %(environment)s)
+    AND {IN_ENVIRONMENT}
     AND f.found_at < coalesce(%(until)s::timestamptz, 'infinity')
     AND coalesce(f.settled_at, 'infinity') >= coalesce(%(since)s::timestamptz, '-infinity')
 ORDER BY f.id

@@ -6,19 +6,26 @@ row without any event is listed whatever the period: it must not be there.
 
 from typing import Final
 
+from assurance.in_environment import IN_ENVIRONMENT
 from assurance.packs.lists.log import SEALED
 from assurance.packs.population import Population, PopulationSource, Reconciliation
 from assurance.rules import approved_first, own_change
 
-CHOSEN: Final = """
+# A change keeps the name that its environment had when people signed.
+CHOSEN: Final = f"""
 chosen AS MATERIALIZED (
     SELECT cr.number, 'change-request/' || cr.number AS stream, cr.environment_id, cr.release_id,
-        p.slug AS project
+        p.slug AS project, coalesce((
+            SELECT e.facts #>> '{{data,environment}}' FROM audit_event e
+            WHERE cardinality(en.former_names) > 0 AND e.stream = 'change-request/' || cr.number
+                AND e.type = 'releases.submitted'
+                AND e.facts #>> '{{data,environment}}' = ANY(en.former_names)
+            LIMIT 1), en.name) AS environment
     FROM releases_changerequest cr
         JOIN catalog_project p ON p.id = cr.project_id
         JOIN catalog_environment en ON en.id = cr.environment_id
     WHERE (%(project)s::text IS NULL OR p.slug = %(project)s)
-        AND (%(environment)s::text IS NULL OR en.name = %(environment)s)
+        AND {IN_ENVIRONMENT}
         AND (%(numbers)s::bigint[] IS NULL OR cr.number = ANY(%(numbers)s::bigint[]))
         AND (
             'change-request/' || cr.number IN (
@@ -55,7 +62,7 @@ told AS (
     GROUP BY e.stream
 ),
 places AS (
-    SELECT en.id, en.name, coalesce((
+    SELECT en.id, coalesce((
         SELECT e.facts #>> '{{data,changed,tier,0}}'
         FROM audit_event e LEFT JOIN audit_leaf l ON l.event_id = e.id
         WHERE e.stream = 'environment/' || en.id AND e.type = 'catalog.environment_changed'
@@ -79,7 +86,7 @@ waived AS (
     WHERE g.outcome = 'waived'
     GROUP BY g.change_request_id
 )
-SELECT 'CR-' || c.number AS change_request, c.project, en.name AS environment, en.tier,
+SELECT 'CR-' || c.number AS change_request, c.project, c.environment, en.tier,
     p.risk_tier, cr.kind, r.version AS release, r.content_digest, cr.state,
     asker.pseudonym AS requested_by, {NAME.format("asker")} AS requested_by_name, cr.requested_at,
     sealer.pseudonym AS sealed_by, pol.name AS policy, pv.number AS policy_version,
@@ -267,7 +274,7 @@ _COLUMNS: Final = {
     "deployment_started_at": "When the work first began (UTC)",
     "digest": "Digest by which it is identified",
     "due_at": "Until when it was to be done (UTC)",
-    "environment": "Where it was to go",
+    "environment": "Where it was to go; of a change, by the name that it had then",
     "events": "Entries in its history",
     "ended_at": "When somebody ended it before its time (UTC)",
     "evidence": "Key of the report",
@@ -386,14 +393,17 @@ SOURCE: Final = PopulationSource(
             check="Change requests: submitted in the log, and in the table",
             expected=f"""SELECT count(*) FROM audit_event
                 WHERE type = 'releases.submitted' AND {_IN_PROJECT.format("project")}
-                AND (%(environment)s::text IS NULL OR facts #>> '{{data,environment}}' = %(environment)s)
+                AND (%(environment)s::text IS NULL OR facts #>> '{{data,environment}}' IN (
+                    SELECT unnest(en.former_names || en.name) FROM catalog_environment en
+                    JOIN catalog_project p ON p.id = en.project_id
+                    WHERE p.slug = %(project)s AND {IN_ENVIRONMENT}))
                 AND (%(numbers)s::bigint[] IS NULL OR stream IN
                     (SELECT 'change-request/' || n FROM unnest(%(numbers)s::bigint[]) n))""",
             actual=f"""SELECT count(*) FROM releases_changerequest cr
                 JOIN catalog_project p ON p.id = cr.project_id
                 JOIN catalog_environment en ON en.id = cr.environment_id
                 WHERE {_IN_PROJECT.format("p.slug")}
-                AND (%(environment)s::text IS NULL OR en.name = %(environment)s)
+                AND {IN_ENVIRONMENT}
                 AND (%(numbers)s::bigint[] IS NULL OR cr.number = ANY(%(numbers)s::bigint[]))""",
         ),
         Reconciliation(

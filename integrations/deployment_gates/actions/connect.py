@@ -69,7 +69,7 @@ def connect(
 
 
 def _environment(project: Project, name: str) -> Environment:
-    found = project.environments.in_use().filter(name=name).first()
+    found = project.environments.in_use().filter(name__now_or_formerly=name).first()
     if found is None:
         raise InvalidInput.of("environment", f"{project.slug} has no environment {name}.")
     return found

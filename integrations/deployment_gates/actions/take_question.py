@@ -15,7 +15,9 @@ def take_question(connection: GateConnection, question: Question) -> GateRequest
 
     A question changes nothing that is decided here, so it leaves no event; the answer does.
     """
-    here = connection.project.environments.in_use().filter(name__iexact=question.environment)
+    here = connection.project.environments.in_use().filter(
+        name__now_or_formerly=question.environment.lower()
+    )
     found, _ = GateRequest.objects.get_or_create(
         connection=connection,
         external_id=question.external_id,

@@ -105,7 +105,7 @@ class SignalFilter(filters.FilterSet):
     state = filters.ChoiceFilter(choices=SignalState.choices)
     source = filters.CharFilter("source__name")
     project = filters.CharFilter("environment__project__slug")
-    environment = filters.CharFilter("environment__name")
+    environment = filters.CharFilter("environment__name", "now_or_formerly")
 
 
 class SourcesView(Endpoint):

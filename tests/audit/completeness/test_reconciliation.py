@@ -20,6 +20,7 @@ from catalog.actions.give_membership import give_membership
 from catalog.actions.reactivate_person import reactivate_person
 from catalog.actions.remove_team_member import remove_team_member
 from catalog.models import Role
+from deployments.actions.rename_environment import rename_environment
 from tests import factories
 from tests.audit.sealing import tamper
 from tests.pages.world import World
@@ -288,3 +289,9 @@ def test_an_approval_of_which_nothing_came_is_found(world):
 def test_a_deployment_after_the_gates_were_opened_again_is_found(world):
     told(world.deployed().number, "releases.checking", "deployments.started")
     assert any("Deployments with every approval before them" in each for each in complaints())
+
+
+def test_a_role_in_one_environment_agrees_with_the_log_after_a_rename(world):
+    factories.member("nina", world.project, "developer", environments=[world.staging])
+    rename_environment(world.staging, name="rehearsal", by=world.oskar)
+    assert complaints() == []

@@ -1,14 +1,18 @@
 """Whatever people may do, a pack that nobody touched is VERIFIED."""
 
+import csv
 from datetime import timedelta
 
+import pytest
 from django.utils import timezone
 
+from assurance.packs.scope import Mode
 from audit.verify import gatehouse_verify as verifier
 from catalog.actions.announce_absence import announce_absence
 from catalog.actions.end_absence import end_absence
 from catalog.actions.name_deputy import name_deputy
 from catalog.models import the_portal
+from deployments.actions.rename_environment import rename_environment
 from deployments.actions.retire_environment import retire_environment
 from deployments.rolling_back import roll_back
 from releases.actions.override import override
@@ -23,8 +27,8 @@ from tests.deployments.ground import Ground
 from tests.pages.world import FAILED
 
 
-def assert_verified(ledger, folder):
-    pack = ledger.pack(factories.admin(), purpose="the yearly audit")
+def assert_verified(ledger, folder, **scope):
+    pack = ledger.pack(factories.admin(), purpose="the yearly audit", **scope)
     status, said = looked_at(unpacked(zip_of(pack), folder / "pack"), "--log-key", ledger.vkey)
     assert status == verifier.VERIFIED, [
         line for line in said.splitlines() if line.lower().startswith("wrong")
@@ -82,3 +86,14 @@ def test_a_week_with_a_waiver_a_freeze_an_emergency_and_a_rollback(world, ledger
     withdraw(through.number, comment="It need not.", by=world.priya)
     retire_environment(world.production, reason="Moved.", by=world.oskar)
     assert_verified(ledger, tmp_path)
+
+
+@pytest.mark.parametrize("name", [None, "staging", "rehearsal"])
+def test_an_environment_that_was_renamed_between_two_changes(world, ledger, tmp_path, name):
+    world.deployed()
+    world.staging = rename_environment(world.staging, name="rehearsal", by=world.oskar)
+    world.deployed()
+    assert_verified(ledger, tmp_path, project="payments", environment=name, mode=Mode.FULL)
+    [listed] = tmp_path.rglob("population/change_requests.csv")
+    rows = csv.DictReader(listed.read_text().splitlines())
+    assert [row["environment"] for row in rows] == ["staging", "rehearsal"]

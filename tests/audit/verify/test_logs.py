@@ -403,8 +403,9 @@ def test_an_event_of_another_shape_is_named_and_the_story_goes_on(kind, data):
 
 def test_a_change_for_no_environment_that_has_a_name_is_in_no_pack_of_one():
     change = verifier.Change(1, 0, "", {"project": "payments", "data": {"environment": ["odd"]}})
-    assert not change.is_in({"environment": "production"})
-    assert change.is_in({"project": "payments"})
+    story = verifier.Story(verifier.Report())
+    assert not story.is_in(change, {"environment": "production"})
+    assert story.is_in(change, {"project": "payments"})
 
 
 def test_no_entry_explains_that_a_stream_goes_backwards(tmp_path):
