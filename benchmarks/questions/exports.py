@@ -10,6 +10,7 @@ import psycopg
 
 from benchmarks.history import fill
 from benchmarks.machine import DATABASE, Machine
+from benchmarks.memory import peak_of
 from benchmarks.report import Row
 from benchmarks.setting import Setting
 from devkit.launcher.layout import ROOT
@@ -78,7 +79,7 @@ def _exported(machine: Machine, form: str, *options: str) -> tuple[float, float]
         while not out.exists() and process.poll() is None:
             time.sleep(0.01)
         began = time.perf_counter()
-        _, status, usage = os.wait4(process.pid, 0)
-    if status:
+        peak = peak_of(process)
+    if process.returncode:
         raise RuntimeError(f"Nothing was exported:\n{machine.log('export')}")
-    return time.perf_counter() - began, usage.ru_maxrss / 1024
+    return time.perf_counter() - began, peak

@@ -12,6 +12,7 @@ import psycopg
 
 from benchmarks.history import running, sequencing, wait_until_signed
 from benchmarks.machine import DATABASE, Machine
+from benchmarks.memory import peak_of
 from benchmarks.report import Row
 from benchmarks.setting import Setting
 from devkit.launcher.layout import ROOT
@@ -60,12 +61,12 @@ def _built(machine: Machine, *options: str) -> tuple[float, float]:
         process = subprocess.Popen(
             command, cwd=ROOT, env=os.environ | machine.environment(), stdout=log, stderr=log
         )
-        _, status, usage = os.wait4(process.pid, 0)
-    if status:
+        peak = peak_of(process)
+    if process.returncode:
         raise RuntimeError(f"No pack was built:\n{machine.log('pack')}")
     seconds = time.perf_counter() - began
     Path(out).unlink()
-    return seconds, usage.ru_maxrss / 1024
+    return seconds, peak
 
 
 def _compressing(machine: Machine) -> float:

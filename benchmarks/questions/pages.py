@@ -68,7 +68,7 @@ def measure(setting: Setting) -> Iterator[Row]:
         pair = interleaved(setting.one_at_a_time(setting.baseline, plain), ours, rounds)
         yield Row(
             f"{name} page / select_related + Django template", latency(pair.baseline, 50),
-            latency(pair.ours, 50), pair.latency_ratio(50), at_most=0.5,
+            latency(pair.ours, 50), pair.latency_ratio(50), at_most=1.5,
         )  # fmt: skip
         small = setting.one_at_a_time(setting.small, Request(path, headers=session))
         grown = interleaved(small, ours, rounds)

@@ -4,12 +4,12 @@ import sys
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 from audit.models import Event
 from benchmarks.client import Load
 from benchmarks.cluster import on_a_new_cluster, until
 from benchmarks.machine import Machine
+from benchmarks.memory import memory_of
 from benchmarks.report import Row
 from benchmarks.setting import Setting
 from deployments.findings.registry import known_kinds
@@ -34,11 +34,11 @@ def measure(setting: Setting) -> Iterator[Row]:
         "watcher", [sys.executable, "manage.py", "watcher"], **setting.machine.environment()
     )
     until(Snapshot.objects.exists)
-    idle = _memory(watcher.pid)
+    idle = memory_of(watcher.pid)
     with ThreadPoolExecutor(4) as threads:
         list(threads.map(lambda each: _other(api, each), range(workloads)))
     until(lambda: len(_images()) >= workloads)
-    more = _memory(watcher.pid) - idle
+    more = memory_of(watcher.pid) - idle
     waits = Load(latencies=[_found_after(api, each) for each in range(20)])
     until(lambda: not _is_writing())
     figures = f"p50 {waits.percentile(50) * 1000:.0f} ms, p95 {waits.percentile(95) * 1000:.0f} ms"
@@ -97,9 +97,3 @@ def _is_writing() -> bool:
     before = _written()
     time.sleep(3)
     return _written() != before
-
-
-def _memory(pid: int) -> float:
-    """Return what a process holds, in MB."""
-    lines = Path(f"/proc/{pid}/status").read_text(encoding="utf-8").splitlines()
-    return next(int(line.split()[1]) for line in lines if line.startswith("VmRSS")) / 1024
