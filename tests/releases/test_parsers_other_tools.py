@@ -329,3 +329,17 @@ def test_a_number_that_is_none_is_refused_and_not_taken_for_nothing():
     table = 'Type,Name,Request Count,Failure Count\nGET,/,"1,200",0\n'
     with pytest.raises(EvidenceRejected, match="'1,200' in the column request count"):
         kind_to_send("load").parse(raw(table), limit=10**6)
+
+
+@pytest.mark.parametrize(
+    ("first", "last"),
+    [
+        ("1700000000000", "1700000060000"),
+        ("1700000000", "1700000060"),
+        ("2026/03/01 12:00:00.000", "2026/03/01 12:01:00.000"),
+        ("2026-03-01T12:00:00Z", "2026-03-01T13:01:00+01:00"),
+    ],
+)
+def test_a_minute_of_load_is_a_minute_however_its_times_are_written(first, last):
+    table = f"timeStamp,elapsed,success\n{first},500,true\n{last},500,true\n"
+    assert kind_to_send("load").parse(raw(table), limit=10**6).facts["duration_seconds"] == 60.5

@@ -7,6 +7,8 @@ Sources: `locustio/locust` stats.py; JMeter's user manual, "Generating Report Da
 import csv
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from datetime import UTC, datetime
 from itertools import accumulate
 from math import ceil
 from typing import Final
@@ -34,6 +36,7 @@ _OF_GATLING: Final = {
     "meanResponseTime": "mean_ms", "percentiles1": "median_ms", "percentiles3": "p95_ms",
     "percentiles4": "p99_ms", "maxResponseTime": "max_ms",
 }  # fmt: skip
+_SECONDS_SINCE_1970: Final = range(10**9, 10**10)
 _OF_A_CONTROLLER: Final = "Number of samples in transaction"
 
 
@@ -179,7 +182,7 @@ def _of_results(rows: Iterable[Mapping[str, str]]) -> Load:
         if (row.get("responsemessage") or "").startswith(_OF_A_CONTROLLER):
             continue
         label, elapsed = row.get("label") or "", _whole(row, "elapsed")
-        at = _whole(row, "timestamp")
+        at = _milliseconds(row)
         began, ended = min(began, at), max(ended, at + elapsed)
         times[label][elapsed] += 1
         every[elapsed] += 1
@@ -189,6 +192,18 @@ def _of_results(rows: Iterable[Mapping[str, str]]) -> Load:
     }
     seconds = (ended - began) / 1000 if ended else None
     return Load("JMeter", _sum(endpoints.values(), times_of(every)), endpoints, seconds)
+
+
+def _milliseconds(row: Mapping[str, str]) -> float:
+    """Return when a request began. Seconds taken for milliseconds would be a thousand times the load."""
+    written = (row.get("timestamp") or "").strip()
+    # `timestamp_format=yyyy/MM/dd HH:mm:ss.SSS`, as bin/jmeter.properties proposes.
+    if written.count(":") > 1:
+        with suppress(ValueError):
+            at = datetime.fromisoformat(written.replace("/", "-"))
+            return round(at.replace(tzinfo=at.tzinfo or UTC).timestamp() * 1000)
+    count = _whole(row, "timestamp")
+    return count * 1000 if count in _SECONDS_SINCE_1970 else count
 
 
 def times_of(counted: Mapping[float, int]) -> dict[str, float]:
