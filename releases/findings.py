@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from releases.authorship import Authors
 from releases.cards.card_state import Cards, cards_of
@@ -23,8 +23,7 @@ KNOWN_AUTHORS: Final = "known authors"
 """The gate of separation of duties, in every policy."""
 
 
-@dataclass(frozen=True)
-class GateFinding:
+class GateFinding(NamedTuple):
     """One gate's answer about one item (or about the release as a whole)."""
 
     gate: str
@@ -139,39 +138,39 @@ def _ask(gate: PolicyGate, item: ReleaseItem, named: GateItem, seen: _Seen) -> G
             judged.runs_out_at,
             inputs=judged.inputs,
         )
-    reports = NO_REPORTS
-    if gate.evidence:
-        reports = seen.reports[item.artifact_version_id, gate.evidence]
-    statements = (
-        seen.reports[item.artifact_version_id, gate.excused_by] if gate.excused_by else NO_REPORTS
-    )
-    read, excused = _without_excused(reports.seen, statements, named, seen.at)
-    standing = seen.cards.get(item.artifact_version_id) if _reads_card(gate) else None
+    version = item.artifact_version_id
+    reports = seen.reports[version, gate.evidence] if gate.evidence else NO_REPORTS
+    read, excused, excuses = reports.seen, "", NO_REPORTS
+    ends, inputs = [reports.run_out_at(gate)], []
+    card = seen.cards.get(version) if seen.cards and _reads_card(gate) else None
+    if card:
+        ends.append(card.next_review_at)
+        inputs.append(card.digest)
+    if gate.excused_by:
+        excuses = seen.reports[version, gate.excused_by]
+        read, excused = _without_excused(read, excuses, named, seen.at)
+        ends += [each.valid_until for each in excuses.rows]
+        inputs += excuses.digests
     outcome = evaluate_on_reports(
         gate,
         named,
         read,
         seen.context,
         seen.at,
-        standing.seen if standing else None,
+        card.seen if card else None,
         missing=reports.missing,
     )
     if excused:
         outcome = replace(outcome, sentence=f"{outcome.sentence} {excused}")
-    ends = [
-        reports.run_out_at(gate),
-        *(each.valid_until for each in statements.rows),
-        standing.next_review_at if standing else None,
-    ]
     return GateFinding(
         gate.name,
         item,
         outcome,
         reports.newest,
-        min((end for end in ends if end is not None), default=None),
+        min(filter(None, ends), default=None),
         reports,
-        excuses=statements if excused else NO_REPORTS,
-        inputs=(*((standing.digest,) if standing else ()), *statements.digests),
+        excuses=excuses if excused else NO_REPORTS,
+        inputs=tuple(inputs),
     )
 
 

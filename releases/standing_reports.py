@@ -10,7 +10,7 @@ from typing import Any, Final
 from django.db.models import Q, QuerySet
 from django.utils import timezone
 
-from catalog.prepared_query import PreparedQuery, among
+from catalog.prepared_query import Parameter, PreparedQuery, among
 from releases.gates import EvidenceSeen, Gate
 from releases.models import ChangeRequest, Evidence, NamedBy, ReleaseItem, ReportRun
 from releases.outcomes import EvidenceOutcome
@@ -79,7 +79,7 @@ class Reports:
         if gate.max_age_hours is not None:
             age = timedelta(hours=gate.max_age_hours)
             ends += [row.added_at + age for row in self.rows]
-        return min(ends, default=None)
+        return min(ends) if ends else None
 
     def listed(self) -> list[dict[str, Any]]:
         """Return what people see of each beside the gate, the worst first; nothing for a single one."""
@@ -120,14 +120,23 @@ def label_of(evidence: Evidence) -> str:
     return evidence.name or evidence.file_name or f"no. {evidence.pk}"
 
 
+@PreparedQuery
+def _about_a_release() -> QuerySet[Evidence]:
+    about = Q(among("artifact_version", "versions")) | Q(release=Parameter("release"))
+    return Evidence.objects.counting().filter(about, among("kind", "kinds"))
+
+
 def reports_on(
     change_request: ChangeRequest, items: Sequence[ReleaseItem], kinds: Collection[str]
 ) -> Mapping[tuple[int, str], Reports]:
     """Return (artifact version, kind) → the reports about it and about the whole release; one query."""
+    if not kinds:
+        return {}
     versions = [item.artifact_version_id for item in items]
-    about = Q(artifact_version__in=versions) | Q(release_id=change_request.release_id)
     found: dict[tuple[int | None, str], list[Evidence]] = defaultdict(list)
-    for row in Evidence.objects.counting().filter(about, kind__in=kinds):
+    for row in _about_a_release(
+        versions=versions, release=change_request.release_id, kinds=list(kinds)
+    ):
         found[row.artifact_version_id, row.kind].append(row)
     ran = _runs_of(row for rows in found.values() for row in rows)
     return {

@@ -66,8 +66,7 @@ def _waived(finding: GateFinding, waivers: Sequence[Waiver]) -> GateFinding:
         meant = waiver.gate == finding.gate and waiver.artifact_version_id in {None, version}
         if meant and finding.gate not in NEVER_WAIVED and waiver.waived_by_id not in makers:
             ends = [waiver.expires_at, finding.runs_out_at]
-            return replace(
-                finding,
+            return finding._replace(
                 outcome=replace(finding.outcome, outcome=GateVerdict.WAIVED),
                 waiver=waiver,
                 waived_outcome=finding.outcome.outcome,

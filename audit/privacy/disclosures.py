@@ -6,8 +6,8 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final
 
 import orjson
-from django.db import connection
 
+from audit.prepared import prepared
 from audit.privacy.sealing import unseal
 from audit.privacy.wrapping import Key, unwrap
 
@@ -33,9 +33,7 @@ def disclosed(event_ids: Collection[int]) -> dict[int, dict[str, str]]:
     Raises:
         WrongPrivacyKey: the portal's secret does not open a key.
     """
-    with connection.cursor() as cursor:
-        cursor.execute(DISCLOSED, {"ids": list(event_ids)})
-        opened = opened_rows(cursor.fetchall())
+    opened = opened_rows(prepared(DISCLOSED, {"ids": list(event_ids)}))
     return {
         event: {field: value for field, (_, value) in of.items()} for event, of in opened.items()
     }

@@ -4,7 +4,7 @@ from datetime import datetime, timedelta
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
-from django.db import connection
+from django.db import DEFAULT_DB_ALIAS, connection
 from django.db.models import Model
 from django.http import HttpRequest
 from django.utils import timezone
@@ -81,13 +81,13 @@ def account_of(authorization: str) -> tuple[User, ApiToken] | None:
 
 def _usable(digest: str, now: datetime) -> ApiToken | None:
     """Return the token with its account: ``ApiToken.objects.usable()``, not composed at every call."""
-    rows = rows_of(_statement(), {"digest": digest, "now": now})
+    rows = rows_of(_statement(), {"digest": digest, "now": now}, binary=True)
     if not rows:
         return None
     row = rows[0]
     of_token, of_account = _columns(ApiToken), _columns(User)
-    token: ApiToken = ApiToken.from_db(connection.alias, of_token, row[: len(of_token)])
-    token.user = User.from_db(connection.alias, of_account, row[len(of_token) :])
+    token: ApiToken = ApiToken.from_db(DEFAULT_DB_ALIAS, of_token, row[: len(of_token)])
+    token.user = User.from_db(DEFAULT_DB_ALIAS, of_account, row[len(of_token) :])
     return token
 
 

@@ -129,7 +129,7 @@ class Tier(models.TextChoices):
     PRODUCTION = "production", "Production"
 
 
-class NowOrFormerly(models.Lookup):  # type: ignore[type-arg]  # generic in the stubs only
+class NowOrFormerly(models.Lookup):
     """``name__now_or_formerly="staging"`` finds an environment also after it was renamed."""
 
     lookup_name = "now_or_formerly"

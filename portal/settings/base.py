@@ -182,7 +182,7 @@ X_FRAME_OPTIONS = "DENY"
 
 LANGUAGE_CODE = "en"
 TIME_ZONE = "UTC"
-USE_I18N = True
+USE_I18N = False  # there is one language, and every link would ask which
 USE_TZ = True
 
 STATIC_URL = "/static/"

@@ -157,7 +157,7 @@ def _periods(reader: User, since: datetime, projects: list[int] | None, tier: st
         rows = rows.filter(Q(project_ids=[]) | Q(project_ids__overlap=projects))
     if tier:
         rows = rows.filter(Q(tiers=[]) | Q(tiers__contains=[tier]))
-    return list(rows.order_by("starts_at", "pk"))
+    return list(rows.select_related(None).order_by("starts_at", "pk"))
 
 
 def times_of(period: Period, since: datetime, until: datetime) -> list[Span]:

@@ -58,7 +58,7 @@ def kind_to_send(name: str) -> Kind:
 
 def kind_named(name: str) -> Kind:
     """Return the kind, also one that nobody reads any more."""
-    if path := parser_paths().get(name):
+    if path := settings.EVIDENCE_PARSERS.get(name) or _built_in().get(name):
         return _known(name, path)
     found = (find(name) for find in _elsewhere)
     return _MADE_HERE.get(name) or next(filter(None, found), None) or OtherKind(name)

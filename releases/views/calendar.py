@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from datetime import date, datetime, time, timedelta
+from datetime import date, datetime, time, timedelta, tzinfo
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlencode
 
@@ -136,7 +136,7 @@ class CalendarPage(Page):
         return f"{self.request.path}?{urlencode({'view': view, 'on': on.isoformat(), **kept})}"
 
     def _days(self, found: Agenda, first: date, last: date, view: str, on: date) -> list[Day]:
-        today = timezone.localdate()
+        today, zone = timezone.localdate(), timezone.get_current_timezone()
         days = {
             each: Day(
                 each,
@@ -147,11 +147,11 @@ class CalendarPage(Page):
             for each in _dates(first, last)
         }
         for planned in sorted(found.periods, key=_freezes_first):
-            for each in _covered(planned.span, first, last):
+            for each in _covered(planned.span, first, last, zone):
                 days[each].hold(planned, view)
         for lock in found.locks:
             ends = min(filter(None, (lock.until, lock.unlocked_at)), default=None)
-            for each in _covered(Span(lock.locked_at, ends), first, last):
+            for each in _covered(Span(lock.locked_at, ends), first, last, zone):
                 days[each].locks.append(lock)
         for change in found.changes:
             days[timezone.localdate(change.moment)].changes.append(change)
@@ -241,11 +241,11 @@ def _hours(span: Span, day: date) -> str:
     return format_html('{}<span class="visually-hidden"> {}</span>', hours, zone)
 
 
-def _covered(span: Span, first: date, last: date) -> Iterator[date]:
+def _covered(span: Span, first: date, last: date, zone: tzinfo) -> Iterator[date]:
     """Yield the days of which a part lies in it."""
-    begins = max(timezone.localdate(span.starts), first)
+    begins = max(span.starts.astimezone(zone).date(), first)
     if span.ends is None:
         ends = last
     else:
-        ends = timezone.localdate(span.ends - timedelta(microseconds=1)) + timedelta(days=1)
+        ends = (span.ends - timedelta(microseconds=1)).astimezone(zone).date() + timedelta(days=1)
     return _dates(begins, min(ends, last))
