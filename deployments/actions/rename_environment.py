@@ -13,7 +13,7 @@ from catalog.permissions import Permission, require
 from catalog.validation import apply_changes, in_words
 from deployments.closing import refuse_under_way
 from models_registry.models import Finding
-from releases.gates.references import members_read
+from releases.gates.references import reads_environment_name
 from releases.models import ChangeRequest, Period, PeriodKind
 from releases.policy_document import Policy
 
@@ -57,8 +57,7 @@ def _refuse_other_rules(environment: Environment) -> None:
     """Whoever manages a project does not get around what somebody else put in force."""
     in_force = environment.policy_activations.filter(ended_at=None).first()
     for gate in Policy.from_document(in_force.policy_version.document).gates if in_force else ():
-        read = members_read(gate.expression, "environment")
-        if read is None or "name" in read:
+        if reads_environment_name(gate.expression):
             raise InvalidInput.of(
                 "name",
                 f"The gate {gate.name} of the policy in force reads the environment's name, and might let "

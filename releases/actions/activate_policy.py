@@ -9,6 +9,8 @@ from catalog.models import Environment, User
 from catalog.permissions import Permission, require
 from releases.audit_events import ReleaseEvent
 from releases.errors import PolicyRefused
+from releases.gates.references import reads_environment_name
+from releases.gates.tokens import tokens_of
 from releases.marking import mark_for_evaluation
 from releases.models import PolicyActivation, PolicyVersion
 from releases.policy_document import Policy
@@ -32,7 +34,9 @@ def activate_policy(
     require(Permission.ACTIVATE_POLICY, by, locked)
     if policy_version.state != PolicyVersion.State.PUBLISHED:
         raise PolicyRefused.of("version", "A draft cannot be put in force. Publish it first.")
-    if set(locked.names) & set(Policy.from_document(policy_version.document).requires.verified_in):
+    policy = Policy.from_document(policy_version.document)
+    _refuse_former_names(policy, locked)
+    if set(locked.names) & set(policy.requires.verified_in):
         raise PolicyRefused.of(
             "environment",
             f"{policy_version} wants a release to be verified in {locked.name} before, so no new one could "
@@ -56,3 +60,18 @@ def activate_policy(
     )
     mark_for_evaluation(Q(environment=locked))
     return activation
+
+
+def _refuse_former_names(policy: Policy, environment: Environment) -> None:
+    """Gates see today's name: one that was written for the former would not hold there."""
+    for gate in policy.gates:
+        texts = {
+            each.text.strip("\"'") for each in tokens_of(gate.expression) if each.kind == "string"
+        }
+        former = texts.intersection(environment.other_names)
+        if former and environment.name not in texts and reads_environment_name(gate.expression):
+            raise PolicyRefused.of(
+                "environment",
+                f"The gate {gate.name} asks for an environment called {min(former)}, and this one is "
+                f"called {environment.name} now. Let it name that too, or ask for environment.tier.",
+            )

@@ -82,6 +82,12 @@ def members_read(expression: str, root: str) -> frozenset[str] | None:
     return frozenset(str(step) for (step,) in steps)
 
 
+def reads_environment_name(expression: str) -> bool:
+    """Return whether the answer may depend on what the environment is called."""
+    read = members_read(expression, "environment")
+    return read is None or "name" in read
+
+
 def _is_field(tokens: Sequence[Token], index: int) -> bool:
     """Tell `x.item` from `item` and from the leading dot of `.item`."""
     if index == 0 or tokens[index - 1].text != ".":

@@ -131,3 +131,14 @@ def test_a_policy_that_wants_the_former_name_first_is_met_under_the_new_one(worl
     assert world.request(world.deployed().release, world.production).state == "awaiting_approval"
     with pytest.raises(PolicyRefused, match="no new one could ever come there"):
         activate_policy(world.staging, version, by=admin)
+
+
+def test_a_gate_that_knows_only_the_former_name_is_not_put_in_force(world):
+    world.deployed()
+    rename(world)
+    with pytest.raises(PolicyRefused, match="called staging, and this one is called rehearsal now"):
+        world.policy("old", gates=[{"name": "a", "expression": 'environment.name != "staging"'}])
+    both = '!(environment.name in ["staging", "rehearsal"])'
+    world.policy("both", gates=[{"name": "a", "expression": both}])
+    assert world.request().state == "blocked"
+    world.policy("tier", gates=[{"name": "a", "expression": 'environment.tier == "staging"'}])

@@ -30,13 +30,17 @@ granted AS (
 _STILL_OPEN: Final = ", ".join(f"'{each}'" for each in sorted(OPEN))
 _ENDED_UNDONE: Final = "'rejected', 'expired', 'withdrawn', 'superseded'"
 
+# One that went elsewhere than its change says so.
+_WHERE: Final = "CASE WHEN en.id = c.environment_id THEN c.environment ELSE en.name END"
+
 _DEPLOYMENTS: Final = f"""
 WITH {CHOSEN}, {_STARTED}
-SELECT d.id AS deployment, 'CR-' || c.number AS change_request, c.project, c.environment,
+SELECT d.id AS deployment, 'CR-' || c.number AS change_request, c.project, {_WHERE} AS environment,
     t.executor, d.state, d.started_at, d.finished_at, d.reason,
     coalesce(s.approved, false) AS approved_before, s.uid AS event, s.idx AS leaf_index
 FROM chosen c
     JOIN deployments_deployment d ON d.change_request_id = c.number
+    JOIN catalog_environment en ON en.id = d.environment_id
     LEFT JOIN deployments_target t ON t.environment_id = d.environment_id
     LEFT JOIN started s ON s.deployment = d.id::text
 ORDER BY d.id
@@ -44,11 +48,12 @@ ORDER BY d.id
 
 _WITHOUT_APPROVAL: Final = f"""
 WITH {CHOSEN}, {_STARTED}
-SELECT d.id AS deployment, 'CR-' || c.number AS change_request, c.project, c.environment, cr.kind,
+SELECT d.id AS deployment, 'CR-' || c.number AS change_request, c.project, {_WHERE} AS environment, cr.kind,
     d.state, d.started_at, s.uid AS event, s.idx AS leaf_index
 FROM chosen c
     JOIN releases_changerequest cr ON cr.number = c.number
     JOIN deployments_deployment d ON d.change_request_id = c.number
+    JOIN catalog_environment en ON en.id = d.environment_id
     LEFT JOIN started s ON s.deployment = d.id::text
 WHERE NOT coalesce(s.approved, false)
 ORDER BY d.id
