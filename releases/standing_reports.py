@@ -49,7 +49,7 @@ class Reports:
     rows: Sequence[Evidence] = ()
     ran: Mapping[int, bytes] = field(default_factory=dict)
 
-    @property
+    @cached_property
     def newest(self) -> Evidence | None:
         """The last that came."""
         return self.rows[-1] if self.rows else None

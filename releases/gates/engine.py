@@ -78,11 +78,11 @@ class Rule:
         except _ERRORS as error:
             raise CouldNotAnswer(_plain(str(error))) from error
         kind, answer = value.type(), value.value()
+        if kind == cel.Type.BOOL:
+            return answer is True
         if kind == cel.Type.ERROR:
             raise CouldNotAnswer(_plain(str(answer)))
-        if kind != cel.Type.BOOL:
-            raise NotYesOrNo(kind.name().lower())
-        return answer is True
+        raise NotYesOrNo(kind.name().lower())
 
 
 @lru_cache(maxsize=1024)
@@ -178,14 +178,14 @@ def _to_cel_only(members: frozenset[str] | None, value: Json) -> Any:
 def _to_cel(value: Json, depth: int) -> Any:
     if depth > _DEEPEST_FACTS:
         raise ValueError("the facts are nested too deeply")
+    if value is None or isinstance(value, (bool, str)):
+        return value
+    if isinstance(value, (int, float)):
+        number = float(value)
+        if not math.isfinite(number):
+            raise ValueError("a number in the facts is not finite")
+        return number
     match value:
-        case None | bool() | str():
-            return value
-        case int() | float():
-            number = float(value)
-            if not math.isfinite(number):
-                raise ValueError("a number in the facts is not finite")
-            return number
         case Mapping():
             return {str(key): _to_cel(child, depth + 1) for key, child in value.items()}
         case list() | tuple():

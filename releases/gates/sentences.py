@@ -116,7 +116,7 @@ def _no_such_value(references: Sequence[Reference], variables: Mapping[str, Json
 
 def _value_seen(reference: Reference, variables: Mapping[str, Json]) -> str:
     try:
-        return f"{reference} is {_value(reference.find(variables))}"
+        return f"{reference.name} is {_value(reference.find(variables))}"
     except KeyError:
         return f"{reference} is missing"
 
