@@ -1,6 +1,6 @@
 """`make bench`: set up, ask every question, print the table.
 
-`make bench` takes about half an hour, `make bench ARGS=--quick` one with a tenth of the data, and
+`make bench` takes twenty minutes, `make bench ARGS=--quick` one with a tenth of the data, and
 `make bench ARGS="verdict reads"` asks some of the questions. ``--size`` and ``--entries`` say how much there
 is to be asked about.
 """
