@@ -172,6 +172,11 @@ class Environment(models.Model):
     )
     """It answers to these as well, the first one first; no other environment of the project gets them."""
     tier = models.CharField(max_length=12, choices=Tier)
+    protected = models.BooleanField(
+        default=False,
+        db_default=False,
+        help_text="Changes that could weaken this environment need approval from a second person.",
+    )
     position = models.PositiveSmallIntegerField()
     created_at = models.DateTimeField(auto_now_add=True)
     retired_at = models.DateTimeField(null=True, blank=True, editable=False)
