@@ -70,7 +70,7 @@ class PostgresServer:
         shutil.rmtree(unfinished, ignore_errors=True)
         for directory in (self.data.parent, self.sockets):
             self.identity.create(directory)
-        command = [*self.identity.prefix, str(postgres_binary("initdb")), "-D", str(unfinished)]
+        command = [*self.identity.command("initdb"), "-D", str(unfinished)]
         command += ["-U", SUPERUSER, "-E", "UTF8", "--locale=C.UTF-8", "--auth=trust"]
         command += [] if self.durable else ["--no-sync"]
         done = subprocess.run(command, capture_output=True, text=True, check=False)
@@ -95,7 +95,7 @@ class PostgresServer:
     def command(self) -> list[str]:
         """Return the command line of the server."""
         settings = _ALWAYS | ({} if self.durable else _FORGETFUL)
-        words = [*self.identity.prefix, str(postgres_binary("postgres")), "-D", str(self.data)]
+        words = [*self.identity.command("postgres"), "-D", str(self.data)]
         words += ["-k", str(self.sockets)]
         for name, value in settings.items():
             words += ["-c", f"{name}={value}"]

@@ -4,8 +4,9 @@
 
 1. A user namespace in which it sees itself as nobody, while its files stay root's: no user is made,
    nothing changes owner, and it works from root's own closed home directory.
-2. Else the user nobody itself, with the data under /var/tmp, where nobody may go.
-3. Else a sentence.
+2. Else the user nobody itself, with the data and a copy of the programs under /var/tmp, because the
+   checkout may be below a directory that only root can enter.
+3. Else an error.
 """
 
 import hashlib
@@ -13,6 +14,8 @@ import os
 import pwd
 import shutil
 import subprocess
+import tempfile
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
@@ -24,6 +27,7 @@ from devkit.launcher.layout import socket_directory
 NOBODY = 65534
 _NAMESPACE = ("unshare", "--user", f"--map-user={NOBODY}", f"--map-group={NOBODY}", "--")
 _NOBODY = ("setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups", "--")
+_SHARED = Path("/var/tmp")  # noqa: S108 -- the owner of each directory in it is checked
 
 
 @dataclass(frozen=True)
@@ -35,6 +39,14 @@ class Identity:
 
     is_nobody: bool = False
     """The data directory must belong to nobody and lie where nobody may go."""
+
+    def command(self, program: str) -> list[str]:
+        """Return the command line that starts a PostgreSQL program as this user."""
+        path = postgres_binary(program)
+        if self.is_nobody:
+            package = path.parents[2]
+            path = _copy_programs(package) / path.relative_to(package.parent)
+        return [*self.prefix, str(path)]
 
     def data_directory(self, home: Path) -> Path:
         """Return where the data of ``home`` lies."""
@@ -62,14 +74,38 @@ class Identity:
 def _nobodys(home: Path) -> Path:
     """Return the place of ``home`` where nobody may go."""
     digest = hashlib.sha256(os.fsencode(home)).hexdigest()[:12]
-    return Path("/var/tmp") / f"gatehouse-{digest}"  # noqa: S108 -- 0700, and its owner is checked
+    return _SHARED / f"gatehouse-{digest}"
+
+
+@cache
+def _copy_programs(package: Path) -> Path:
+    """Copy PostgreSQL to a directory that every user can read, once per build, and return it.
+
+    Raises:
+        CannotStart: the directory exists and belongs to another user.
+    """
+    build = hashlib.sha256(postgres_binary("postgres").read_bytes()).hexdigest()[:12]
+    copy = _SHARED / f"gatehouse-postgres-{build}"
+    if not copy.exists():
+        with tempfile.TemporaryDirectory(dir=_SHARED) as temporary:
+            staged = Path(temporary) / "copy"
+            # The programs load their libraries from a sibling of the package.
+            for directory in (package, *package.parent.glob(f"{package.name}.libs")):
+                shutil.copytree(directory, staged / directory.name)
+            for path in (staged, *staged.rglob("*")):
+                path.chmod(0o755)
+            with suppress(OSError):  # another process finished first
+                staged.rename(copy)
+    if copy.is_symlink() or copy.stat().st_uid != os.geteuid():
+        raise CannotStart(f"{copy} belongs to another user. Remove it, then start again.")
+    return copy
 
 
 def _works(prefix: tuple[str, ...]) -> bool:
-    """Say whether a PostgreSQL binary answers when it is started in this way."""
+    """Check that PostgreSQL starts with this prefix. Unlike `postgres`, `initdb` needs bundled libraries."""
     if shutil.which(prefix[0]) is None:
         return False
-    trial = [*prefix, str(postgres_binary("postgres")), "--version"]
+    trial = [*Identity(prefix, is_nobody=prefix == _NOBODY).command("initdb"), "--version"]
     return subprocess.run(trial, capture_output=True, check=False).returncode == 0
 
 
@@ -99,6 +135,6 @@ def postgres_identity() -> Identity:
     who = "as root" if is_root else f"for user id {os.geteuid()}, which has no name here"
     raise CannotStart(
         f"PostgreSQL refuses to run {who}, and this machine allows no way round it (a user "
-        "namespace, or the user nobody in this directory). Run it as another user, or set "
+        "namespace, or the user nobody). Run it as another user, or set "
         "DATABASE_URL."
     )

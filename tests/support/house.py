@@ -20,7 +20,6 @@ import httpx
 import psycopg
 import redis
 
-from devkit.launcher.layout import socket_directory
 from devkit.launcher.ports import free_port
 from devkit.launcher.postgres import PostgresServer
 from devkit.launcher.unprivileged import postgres_identity
@@ -61,7 +60,7 @@ class House:
         # it outlives every process, and the machine is not part of these tests.
         postgres = PostgresServer(
             data=postgres_identity().data_directory(home),
-            sockets=socket_directory(home),
+            sockets=postgres_identity().socket_directory(home),
             durable=False,
         )
         valkey = ValkeyServer(home / "valkey", free_port(), "only-for-tests")
@@ -71,7 +70,6 @@ class House:
 
     def set_up(self) -> None:
         """Start the servers and migrate; the portal's own processes are started by name."""
-        self.postgres.sockets.mkdir(mode=0o700, exist_ok=True)
         self.postgres.initialise()
         self.valkey.configure()
         self.start("postgres", "valkey")
