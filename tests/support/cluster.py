@@ -18,8 +18,10 @@ class SandboxProcess:
     process: subprocess.Popen
 
     @classmethod
-    def start(cls, log: Path, port: int = 0, *arguments: str) -> "SandboxProcess":
-        command = [sys.executable, "-m", "devkit.sandbox_cluster", "--port", str(port), *arguments]
+    def start(
+        cls, log: Path, port: int = 0, *arguments: str, module: str = "devkit.sandbox_cluster"
+    ) -> "SandboxProcess":
+        command = [sys.executable, "-m", module, "--port", str(port), *arguments]
         with log.open("ab") as told:
             process = subprocess.Popen(
                 command, stdout=subprocess.PIPE, stderr=told, cwd=CHECKOUT, text=True
