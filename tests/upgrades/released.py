@@ -7,5 +7,7 @@ DATABASE = "database.sql.gz"
 FILES = "files.tar.gz"
 SCHEMA = "openapi.json.gz"
 GUIDE = "ci-authors.md"
+CLIENT = "gatehouse.py.gz"
 
 RELEASED = sorted(path.parent.name for path in HERE.glob(f"*/{SCHEMA}"))
+WITH_CLIENT = [version for version in RELEASED if (HERE / version / CLIENT).exists()]

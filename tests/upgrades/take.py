@@ -22,7 +22,7 @@ import psycopg
 
 from devkit.launcher.binaries import postgres_binary
 from tests.journeys.caller import Caller
-from tests.upgrades.released import DATABASE, FILES, GUIDE, HERE, SCHEMA
+from tests.upgrades.released import CLIENT, DATABASE, FILES, GUIDE, HERE, SCHEMA
 
 KEPT = (
     "cluster.json", "evidence", "log", "pack-key", "packs", "signer/key", "signer/state.json", "witness",
@@ -31,6 +31,7 @@ KEPT = (
 
 JUNIT = b'<testsuite name="unit"><testcase classname="t" name="ok"/></testsuite>'
 SARIF = b'{"version": "2.1.0", "runs": [{"tool": {"driver": {"name": "scan"}}, "results": []}]}'
+COVERAGE = b"SF:refunds.py\nDA:1,1\nend_of_record\n"
 TWICE = "Refunds are paid twice."
 PATIENCE = 60
 
@@ -66,7 +67,7 @@ class Firm:
             evidence = f"artifact-versions/{image}/evidence/"
             self.ci.upload(evidence, "junit", JUNIT)
             self.ci.upload(evidence, "sarif", SARIF)
-            self.ci.post(evidence, {"kind": "metrics", "document": {"coverage": 91.5}})
+            self.ci.upload(evidence, "coverage", COVERAGE)
             images.append(image)
         sealed = {"version": version, "artifact_versions": images}
         return self.ci.post(
@@ -78,6 +79,7 @@ class Firm:
         return self.ci.post("projects/payments/change-requests/", asked)["number"]
 
     def sign(self, number: int, *people: str) -> None:
+        self.wait_for(f"change-requests/{number}/", "awaiting_approval")
         for person in people:
             caller = self.caller(person)
             stands = caller.get(f"change-requests/{number}/")["statement_digest"]
@@ -95,23 +97,24 @@ class Firm:
 
 def live(firm: Firm) -> None:
     """Let happen what the demo does not tell of."""
-    hasty = firm.ask(firm.release("3.3.2")["id"], "staging", kind="emergency", reason=TWICE)
-    firm.sign(hasty, "tom", "sofia")
+    hasty = firm.ask(firm.release("3.5.1")["id"], "staging", kind="emergency", reason=TWICE)
+    firm.sign(hasty, "priya", "sofia")
     firm.wait_for(f"change-requests/{hasty}/", "deployed")
     back = firm.ask("2026.11.2", "staging", kind="rollback", reason="Now nothing is paid.")
-    firm.sign(back, "tom", "sofia")
+    firm.sign(back, "priya")
     firm.wait_for(f"change-requests/{back}/", "deployed")
-    hotfix = firm.release("3.3.3")["id"]
+    hotfix = firm.release("3.5.2")["id"]
     mended = firm.ask(hotfix, "staging", kind="emergency", reason=TWICE)
-    firm.sign(mended, "tom", "sofia")
+    firm.sign(mended, "priya", "sofia")
     firm.wait_for(f"change-requests/{mended}/", "deployed")
     waiting = firm.ask(hotfix, "production", kind="emergency", reason=TWICE)
     firm.sign(waiting, "sofia", "rashid")
     at = (datetime.now(UTC) + timedelta(days=30)).isoformat()
     later = firm.ask(
-        firm.release("3.6.0")["id"], "staging", reason="After the audit.", not_before=at
+        firm.release("3.6.1")["id"], "staging", reason="After the audit.", not_before=at
     )
-    firm.sign(later, "tom", "sofia")
+    firm.sign(later, "priya", "sofia")
+    add_exceptions(firm)
 
     auditor = firm.caller("audrey")
     emergencies = {"project": "payments", "text": "emergency"}
@@ -119,6 +122,33 @@ def live(firm: Firm) -> None:
     wanted = {"change_requests": [back, mended], "purpose": "What happened with the refunds."}
     pack = auditor.post("audit/packs/", wanted)
     firm.wait_for(f"audit/packs/{pack['id']}/", "ready")
+
+
+def add_exceptions(firm: Firm) -> None:
+    """Add a waiver and a delegate, each with a pending approval, and a subscription with a secret."""
+    admin = firm.caller("admin")
+    next_week = (datetime.now(UTC) + timedelta(days=7)).isoformat()
+    [blocked] = admin.get("change-requests/", project="payments", state="blocked")["results"]
+    path = f"change-requests/{blocked['number']}/"
+    for gate in {gate["name"] for gate in admin.get(path)["gates"] if gate["outcome"] != "pass"}:
+        waiver = {"gate": gate, "reason": "Not reachable in production.", "expires_at": next_week}
+        firm.caller("rashid").post(f"{path}waivers/", waiver)
+    firm.sign(blocked["number"], "priya")
+
+    absence = {"starts_at": datetime.now(UTC).isoformat(), "ends_at": next_week}
+    absence = firm.caller("sofia").post("absences/", absence)
+    members = admin.get("projects/payments/members/")["results"]
+    [membership] = [member["id"] for member in members if member["user"] == "sofia"]
+    admin.post(f"absences/{absence['id']}/deputies/", {"membership": membership, "person": "ines"})
+    firm.sign(firm.ask(firm.release("3.7.0")["id"], "staging", reason="Faster refunds."), "ines")
+
+    secrets = firm.checkout / ".gatehouse" / "secrets"
+    (secrets / "release-hook").write_text("whsec_b25seS1mb3ItdGVzdHMtMDEyMzQ1Njc4OQ==")
+    subscription = {
+        "channel": "webhook", "events": ["waiver_ending"], "project": "payments",
+        "address": "https://hooks.example.com/releases", "secret": "release-hook",
+    }  # fmt: skip
+    admin.post("subscriptions/", subscription)
 
 
 def keep(home: Path, place: Path) -> None:
@@ -180,6 +210,8 @@ def main() -> None:
     schema = (given.checkout / "docs" / "openapi.json").read_bytes()
     (place / SCHEMA).write_bytes(gzip.compress(schema, mtime=0))
     shutil.copy(given.checkout / "docs" / "ci-authors.md", place / GUIDE)
+    client = (given.checkout / "integrations" / "cli" / "gatehouse.py").read_bytes()
+    (place / CLIENT).write_bytes(gzip.compress(client, mtime=0))
 
 
 if __name__ == "__main__":

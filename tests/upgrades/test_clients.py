@@ -4,13 +4,16 @@ import copy
 import gzip
 import json
 import shutil
+import sys
 from pathlib import Path
 
+import httpx
 import pytest
 
+from tests.support.cluster import SandboxProcess
 from tests.support.guide import THE_WAY, Guide, run
 from tests.upgrades.offers import Offers
-from tests.upgrades.released import GUIDE, HERE, RELEASED, SCHEMA
+from tests.upgrades.released import CLIENT, GUIDE, HERE, RELEASED, SCHEMA, WITH_CLIENT
 
 TODAY = Path(__file__).parents[2] / "docs" / "openapi.json"
 
@@ -26,7 +29,7 @@ def test_whatever_the_api_offered_it_still_offers(version):
 
 
 @pytest.mark.skipif(not shutil.which("jq"), reason="the guide's commands need jq")
-@pytest.mark.parametrize("version", RELEASED)
+@pytest.mark.parametrize("version", sorted(set(RELEASED) - set(WITH_CLIENT)))
 @pytest.mark.django_db(transaction=True)
 def test_a_pipeline_written_for_a_released_version_still_gets_its_verdict(
     version, live_server, tmp_path
@@ -56,6 +59,47 @@ def test_a_pipeline_written_for_a_released_version_still_gets_its_verdict(
     assert verdict["decision"] == "blocked", "the other image has no tests"
     assert "/change-requests/CR-" in done.stdout
     assert '"withdrawn"' in done.stdout
+
+
+@pytest.mark.parametrize("version", WITH_CLIENT)
+@pytest.mark.django_db(transaction=True)
+def test_a_released_cli_runs_the_commands_of_its_guide(version, live_server, tmp_path):
+    from releases.models import ChangeRequest  # noqa: PLC0415 -- needs Django
+    from tests.integrations.cli.test_client import git  # noqa: PLC0415 -- needs Django
+    from tests.support.api_world import JUNIT, ApiWorld  # noqa: PLC0415 -- needs Django
+    from tests.support.callers import token_for  # noqa: PLC0415 -- needs Django
+
+    world = ApiWorld()
+    world.policy()
+    (tmp_path / "gatehouse").write_bytes(gzip.decompress((HERE / version / CLIENT).read_bytes()))
+    (tmp_path / "reports").mkdir()
+    (tmp_path / "reports" / "unit.xml").write_bytes(JUNIT)
+    git(tmp_path, "init", "--quiet", "--initial-branch=main")
+    git(tmp_path, "commit", "--quiet", "--allow-empty", "-m", "First")
+    done = run(
+        "unset -f git crane; set -eu",
+        f'python3() {{ {sys.executable} "$@"; }}',
+        Guide(HERE / version / GUIDE).commands("Register what was built", "Seal and ask"),
+        "python3 gatehouse status staging",
+        cwd=tmp_path,
+        GATEHOUSE_URL=live_server.url,
+        GATEHOUSE_PROJECT="payments",
+        GATEHOUSE_TOKEN=token_for(world.machine.user, ["read", "artifacts", "releases", "changes"]),
+        API_DIGEST=f"sha256:{'1' * 64}",
+        WORKER_DIGEST=f"sha256:{'2' * 64}",
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
+    request = ChangeRequest.objects.get()
+    assert (request.reason, request.release.items.count()) == ("The spring release", 2)
+
+
+@pytest.mark.parametrize("module", ["portal.sandbox_cluster", "devkit.sandbox_cluster"])
+def test_the_sandbox_cluster_starts_under_each_documented_name(module, tmp_path):
+    cluster = SandboxProcess.start(tmp_path / "cluster.log", module=module)
+    try:
+        assert httpx.get(f"{cluster.url}/version").json()["major"] == "1"
+    finally:
+        cluster.stop()
 
 
 # ── the comparison itself ────────────────────────────────────────────────────────────────────────

@@ -29,6 +29,7 @@ from audit.verify import gatehouse_verify as verifier
 from catalog.models import User
 from deployments.carry_out import carry_out
 from releases.actions.reevaluate import reevaluate
+from releases.actions.unpin import unpin
 from releases.evaluation import evaluate
 from releases.models import ChangeRequest, Evidence
 from releases.storage import open_bytes
@@ -60,6 +61,29 @@ def test_the_migrations_lead_back_to_what_was_stored(stored, migrated):
             back.migrate(app, migration)
     assert back.content() == stored.content()
     back.drop()
+
+
+COLUMNS = """
+SELECT table_name, column_name, data_type, is_nullable = 'YES' OR column_default IS NOT NULL
+FROM information_schema.columns WHERE table_schema = 'public'
+"""
+
+
+@pytest.mark.parametrize("stored", ["fa761d8"], indirect=True)
+def test_the_previous_release_can_read_and_insert_on_the_new_schema(stored, migrated):
+    """During a rolling upgrade, the old code selects its own columns and omits the new ones on insert."""
+    old, new = (
+        {(table, column): rest for table, column, *rest in database.rows(COLUMNS)}
+        for database in (stored, migrated)
+    )
+    assert {key: new.get(key, [None])[0] for key in old} == {key: old[key][0] for key in old}
+    old_tables = {table for table, _ in old}
+    required = [
+        key
+        for key, (_, is_optional) in new.items()
+        if key[0] in old_tables and not is_optional and (key not in old or old[key][1])
+    ]
+    assert required == []
 
 
 def test_doctor_nightly_comparison_and_verification_find_nothing(upgraded):
@@ -135,7 +159,9 @@ def test_what_waits_for_one_more_signature_is_carried_to_its_end(upgraded, clust
 
 
 def test_what_was_signed_and_scheduled_begins_at_its_hour(upgraded, cluster, monkeypatch):
-    request = ChangeRequest.objects.get(state="scheduled")
+    request = ChangeRequest.objects.get(state="scheduled", reason="After the audit.")
+    if upgraded.version != "5b7fbe4":  # since then a rollback pins its environment
+        unpin(request.environment, reason="Fixed.", by=User.objects.get(username="priya"))
     hour = request.not_before + timedelta(minutes=1)
     monkeypatch.setattr(timezone, "now", lambda: hour)
     reevaluate(request.number, by=User.objects.get(username="admin"))
