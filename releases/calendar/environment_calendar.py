@@ -2,6 +2,9 @@
 
 Freezes, change windows and locks are read together, by one statement, and answer together: one may begin
 where another ends. Deny beats allow: an open window lets nothing through a freeze.
+
+Change windows with the same scope are alternatives. Every scope that has windows must be open, so a project's
+windows can only narrow the company's, and an environment's only the project's.
 """
 
 from collections import defaultdict
@@ -37,7 +40,10 @@ _BEGIN: Final = attrgetter("starts")
 # PostgreSQL filter while it reads the periods, and not while it joins, which takes twice the time.
 _STANDING: Final = """
 SELECT standing.*, e.id FROM catalog_environment e, LATERAL (
-    SELECT p.kind, p.id, p.name, p.reason, p.starts_at, p.ends_at, p.recurrence, p.time_zone, p.under_way
+    SELECT p.kind, p.id, p.name, p.reason, p.starts_at, p.ends_at, p.recurrence, p.time_zone, p.under_way,
+        CASE WHEN p.kind <> 'window' THEN '' ELSE p.project_ids::text || CASE
+            WHEN cardinality(p.environment_names) > 0 THEN ' environment'
+            WHEN cardinality(p.tiers) > 0 THEN ' tier' ELSE '' END END AS scope
     FROM releases_period p
     WHERE p.lifted_at IS NULL AND %(change)s <> ALL (p.allows)
         AND (p.kind = 'window' OR p.starts_at <= %(until)s AND (p.over_at IS NULL OR p.over_at > %(at)s))
@@ -49,7 +55,7 @@ SELECT standing.*, e.id FROM catalog_environment e, LATERAL (
 WHERE e.id = ANY(%(environments)s)
 UNION ALL
 SELECT 'lock', l.id, coalesce(nullif(u.full_name, ''), u.username), l.reason, l.locked_at, l.until,
-    '', '', 'finish', l.environment_id
+    '', '', 'finish', '', l.environment_id
 FROM releases_lock l JOIN catalog_user u ON u.id = l.locked_by_id
 WHERE l.environment_id = ANY(%(environments)s) AND l.unlocked_at IS NULL
     AND (l.until IS NULL OR l.until > %(at)s)
@@ -73,6 +79,8 @@ class Entry(NamedTuple):
     recurrence: str
     time_zone: str
     under_way: str
+    scope: str = ""
+    """Equal for change windows that are alternatives: the same projects, and the same level within them."""
     environment: int = 0
 
     def at(self, moment: datetime) -> Span | None:
@@ -106,8 +114,8 @@ class Holding:
     """One thing that is in the way at a moment.
 
     Attributes:
-        what: ``freeze``, ``window`` (all are closed) or ``lock``.
-        pk: of the freeze or the lock; 0 for closed windows, which are one thing.
+        what: ``freeze``, ``window`` (all windows of one scope are closed) or ``lock``.
+        pk: of the freeze or the lock; for closed windows, of the oldest window of their scope.
         until: when it ends by itself, if it does.
     """
 
@@ -149,27 +157,18 @@ class Calendar:
         moment = since
         if not self.holding(moment):
             return moment
-        holds, windows = self._holds(since), self._open(since)
-        hold, window = next(holds, None), next(windows, None)
-        for _ in range(_MOST_TIMES):
-            if hold and hold.starts <= moment:
-                if hold.ends is None:
-                    return None
-                moment = max(moment, hold.ends)
-                hold = next(holds, None)
-            elif window is None:
+        blocked = merge(self._holds(since), *self._closed_times(since), key=_BEGIN)
+        for number, span in enumerate(blocked):
+            if span.starts > moment:
+                break
+            if span.ends is None or number >= _MOST_TIMES:
                 return None
-            elif window.starts > moment:
-                moment = window.starts
-            elif window.ends and window.ends <= moment:
-                window = next(windows, None)
-            else:
-                return moment
-        return None
+            moment = max(moment, span.ends)
+        return moment
 
     def next_window(self, after: datetime) -> datetime | None:
         """Return when a change window opens next and nothing else is in the way."""
-        opens = self._opens(after)
+        opens = _next_start(self.windows, after)
         return self.opening(opens) if opens else None
 
     def coming(self, at: datetime, until: datetime) -> list[tuple[Entry, Span]]:
@@ -191,6 +190,14 @@ class Calendar:
         """The change windows."""
         return [entry for entry in self.entries if entry.kind == PeriodKind.WINDOW]
 
+    @cached_property
+    def window_scopes(self) -> Mapping[int, list[Entry]]:
+        """The change windows grouped by scope, keyed by the id of each group's oldest window."""
+        scopes = defaultdict(list)
+        for window in sorted(self.windows, key=attrgetter("pk")):
+            scopes[window.scope].append(window)
+        return {windows[0].pk: windows for windows in scopes.values()}
+
     def _until(self, moment: datetime) -> Iterable[Entry]:
         """Return all that may begin by then."""
         return self.entries if moment <= self.known_until else self._all
@@ -200,17 +207,17 @@ class Calendar:
         return tuple(self.read_all())
 
     def _closed(self, at: datetime) -> list[Holding]:
-        if not self._needs_window or any(each.at(at) for each in self.windows):
+        if not self._needs_window:
             return []
-        return [Holding(PeriodKind.WINDOW, 0, self._opens(at), self.windows[0])]
+        return [
+            Holding(PeriodKind.WINDOW, pk, _next_start(windows, at), windows[0])
+            for pk, windows in self.window_scopes.items()
+            if not any(window.at(at) for window in windows)
+        ]
 
     @property
     def _needs_window(self) -> bool:
         return self.kind in _PLANNED_ONLY and bool(self.windows)
-
-    def _opens(self, after: datetime) -> datetime | None:
-        coming = (each.after(after) for each in self.windows)
-        return min((span.starts for span in coming if span), default=None)
 
     def _holds(self, since: datetime) -> Iterator[Span]:
         """Yield the times of freezes and locks from then on, in order, without what was let through."""
@@ -222,17 +229,20 @@ class Calendar:
         times = [entry.since(max(since, until)) for entry, until in standing if until]
         return merge(*times, key=_BEGIN)
 
-    def _open(self, since: datetime) -> Iterator[Span]:
-        """Yield the times from then on in which no change window is in the way, in order."""
-        if not self._needs_window:
-            return iter((Span(since, None),))
-        until = self._overridden.get((PeriodKind.WINDOW, 0), since)
-        let_through = [Span(since, until)] if until is None or until > since else []
-        return merge(let_through, *(each.since(since) for each in self.windows), key=_BEGIN)
+    def _closed_times(self, since: datetime) -> Iterator[Iterator[Span]]:
+        """Yield for each scope the times at which its windows are closed and not overridden."""
+        for pk, windows in self.window_scopes.items() if self._needs_window else ():
+            until = self._overridden_until(PeriodKind.WINDOW, pk, since)
+            if until is not None:
+                yield _gaps(windows, max(since, until))
 
     def _is_let_through(self, holding: Holding, at: datetime) -> bool:
-        until = self._overridden.get((holding.what, holding.pk), at)
+        until = self._overridden_until(holding.what, holding.pk, at)
         return until is None or at < until
+
+    def _overridden_until(self, what: str, pk: int, default: datetime) -> datetime | None:
+        # Overrides stored before windows had scopes use the id 0 for all windows.
+        return self._overridden.get((what, pk), self._overridden.get((what, 0), default))
 
     @cached_property
     def _overridden(self) -> Mapping[tuple[str, int], datetime | None]:
@@ -241,6 +251,20 @@ class Calendar:
             return {}
         found = rows_of(_LET_THROUGH, {"change_request": self.change_request}, binary=True)
         return {(what, pk): until for what, pk, until in found}
+
+
+def _next_start(windows: Iterable[Entry], after: datetime) -> datetime | None:
+    coming = (window.after(after) for window in windows)
+    return min((span.starts for span in coming if span), default=None)
+
+
+def _gaps(windows: Iterable[Entry], since: datetime) -> Iterator[Span]:
+    """Yield the times between the windows, in order; an empty span where two windows touch or overlap."""
+    closes = since
+    for span in merge(*(window.since(since) for window in windows), key=_BEGIN):
+        yield Span(closes, max(closes, span.starts))
+        closes = max(closes, span.ends or _ALWAYS)
+    yield Span(closes, None)
 
 
 def calendar_of(environment: Environment, *, at: datetime) -> Calendar:

@@ -53,10 +53,9 @@ class Settable:
 
     def why_not_through(self, calendar: Calendar, holding: Iterable[Holding]) -> str:
         """Return why no change may be let through these, or nothing; locks are for whoever asks."""
-        periods = [each for each in holding if each.what != LOCK]
-        period_ids = {each.pk for each in periods if each.pk}
-        if len(period_ids) < len(periods):  # all change windows are closed, and they are one thing
-            period_ids |= {window.pk for window in calendar.windows}
+        period_ids = {hold.pk for hold in holding if hold.what != LOCK}
+        for pk in period_ids & calendar.window_scopes.keys():
+            period_ids |= {window.pk for window in calendar.window_scopes[pk]}
         for period in Period.objects.filter(pk__in=period_ids).order_by("pk"):
             if not self.may(period):
                 where = "other projects as well" if period.project_ids else "every project"

@@ -111,7 +111,12 @@ def first_values(period: Period | None = None, *, on: date | None = None) -> dic
     if period is None:
         starts = timezone.make_aware(datetime.combine(on, time())) if on else timezone.now()
         zone = timezone.get_current_timezone_name()
-        return {"starts_at": starts, "ends_at": starts + timedelta(days=1), "time_zone": zone}
+        return {
+            "starts_at": starts,
+            "ends_at": starts + timedelta(days=1),
+            "time_zone": zone,
+            "allows": [ChangeKind.ROLLBACK],
+        }
     known = {value for value, _ in REPEATS}
     there = {name: getattr(period, name) for name in _AS_THEY_ARE}
     rule = period.recurrence

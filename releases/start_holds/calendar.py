@@ -13,9 +13,17 @@ def of_calendar(calendar: Calendar, at: datetime) -> Iterator[StartHold]:
     for holding in calendar.holding(at):
         yield StartHold(
             name=_NAMES[holding.what],
-            sentence=sentence_of(holding, calendar.place),
+            sentence=sentence_of(holding, calendar.place) + _scope_note(holding, calendar),
             until=holding.until,
         )
+
+
+def _scope_note(holding: Holding, calendar: Calendar) -> str:
+    """Explain why a change waits although a window of another scope may be open."""
+    if holding.what != PeriodKind.WINDOW or len(calendar.window_scopes) == 1:
+        return ""
+    names = " or ".join(window.name for window in calendar.window_scopes[holding.pk])
+    return f" Windows with different scopes must overlap: {names} must be open too."
 
 
 def sentence_of(holding: Holding, place: str) -> str:
