@@ -13,7 +13,7 @@ from releases.calendar.environment_calendar import LOCK, Holding, calendar_for
 from releases.calendar.settable import set_by
 from releases.errors import NothingHolds
 from releases.locking import lock_change_request
-from releases.models import ChangeRequest, Override
+from releases.models import ChangeRequest, Override, PeriodKind
 from releases.settling import settle
 from releases.states import CHECKED_AGAIN
 
@@ -65,6 +65,6 @@ def override(number: int, *, reason: str, by: User) -> ChangeRequest:
 def _in_words(holding: Holding) -> str:
     if holding.what == LOCK:
         return "the lock of the environment"
-    if not holding.pk:
+    if holding.what == PeriodKind.WINDOW:
         return "the closed change windows"
     return f"the freeze {holding.entry.name}"
