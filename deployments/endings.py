@@ -29,8 +29,8 @@ from deployments.running import deployments_in_effect
 from models_registry.aliases import order_aliases
 from models_registry.models import Finding
 from releases import progress
+from releases.baselines.effective import evaluated_policy
 from releases.marking import mark_for_evaluation
-from releases.policy_document import Policy
 from releases.states import ChangeRequestState
 
 TIME_TO_PUT_BACK = timedelta(minutes=5)
@@ -157,10 +157,10 @@ def close_open_steps(deployment: Deployment, why: str) -> None:
 
 def _take_back(deployment: Deployment) -> None:
     """Have the way back asked for, if it had arrived and did not hold, and its policy says so."""
-    version = deployment.change_request.policy_version
-    if deployment.by_freeze or version is None:
+    evaluated = evaluated_policy(deployment.change_request)
+    if deployment.by_freeze or evaluated is None:
         return
-    policy = Policy.from_document(version.document).of_kind(deployment.change_request.kind)
+    policy = evaluated.of_kind(deployment.change_request.kind)
     failed = deployment.steps.filter(verb=StepVerb.VERIFY, state=StepState.FAILED)
     if policy.takes_back_by_itself and failed.exists():
         deployment.is_to_take_back = True

@@ -12,10 +12,10 @@ from datetime import datetime
 from catalog.models import Environment
 from deployments.running import runs_in
 from releases.authorship import Authors
+from releases.baselines.effective import evaluated_policy
 from releases.findings import findings_of
 from releases.models import ChangeRequest
 from releases.outcomes import GateVerdict
-from releases.policy_document import Policy
 from releases.waiving import with_waivers
 
 _NOBODY = Authors({}, ())
@@ -55,16 +55,16 @@ def closed_gates(environment: Environment, at: datetime) -> Iterator[Closed]:
     for each in runs_in(environment.pk).by_artifact.values():
         running[each.number].add(each.version_id)
     requests = ChangeRequest.objects.filter(number__in=running).select_related(
-        "project", "environment", "release", "policy_version"
+        "project", "environment", "release", "policy_version", "statement"
     )
     for request in requests.order_by("number"):
         yield from _of_request(request, running[request.number], at)
 
 
 def _of_request(request: ChangeRequest, versions: set[int], at: datetime) -> Iterator[Closed]:
-    if request.policy_version is None:
+    policy = evaluated_policy(request)
+    if policy is None:
         return
-    policy = Policy.from_document(request.policy_version.document).of_kind(request.kind)
     gates = [each for each in policy.gates if each.evidence and not each.compare]
     rows = request.release.items.filter(artifact_version__in=versions)
     items = list(rows.select_related("artifact_version__artifact").order_by("id"))

@@ -9,7 +9,7 @@ to be open if not. Reading only.
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Any, Final
 
@@ -17,6 +17,7 @@ from django.db.models import F, Q
 from django.utils import timezone
 
 from catalog.models import ArtifactVersion, Environment
+from releases.baselines.effective import EffectivePolicy, effective_policy, evaluated_policy
 from releases.eligibility import holders_at
 from releases.findings import KNOWN_AUTHORS
 from releases.gates import Context, Gate, Item, evaluate_on_reports
@@ -26,14 +27,13 @@ from releases.models import (
     Contributor,
     Evidence,
     GateResult,
-    PolicyVersion,
     ReleaseItem,
 )
 from releases.outcomes import GateVerdict
-from releases.policy_document import ApprovalRule, Policy, UnknownAuthors
+from releases.policy_document import ApprovalRule, Policy, Standard, UnknownAuthors
 from releases.present import Present
 from releases.quorum import Rule, could_ever_be_met
-from releases.standard_changes import judge_standard
+from releases.standard_changes import StandardResult, judge_standard
 from releases.standing_reports import Reports
 from releases.states import FINAL
 from releases.step import Step
@@ -95,12 +95,26 @@ class Replay:
 
 
 def replay(policy: Policy, environment: Environment, *, since: datetime | None = None) -> Replay:
-    """Judge the environment's change requests since then (90 days) by the policy; some queries per 500."""
+    """Judge the environment's change requests since then (90 days) as if this were its own policy.
+
+    The active baselines apply as well.
+    """
+    effective = replace(effective_policy(environment), own=policy)
+    return replay_effective(effective, environment, since=since)
+
+
+def replay_effective(
+    effective: EffectivePolicy, environment: Environment, *, since: datetime | None = None
+) -> Replay:
+    """Evaluate the environment's past change requests against these policies; some queries per 500."""
+    policy = effective.policy
+    if policy is None:
+        return Replay()
     begins = since or timezone.now() - WINDOW
     asked = ChangeRequest.objects.filter(environment=environment, requested_at__gte=begins)
     numbers = list(asked.order_by("-number").values_list("number", flat=True)[: MOST + 1])
     found = Replay(has_more=len(numbers) > MOST)
-    judge = _Judge(policy, environment)
+    judge = _Judge(effective, policy, environment)
     for start in range(0, min(len(numbers), MOST), AT_ONCE):
         chosen = numbers[start : start + AT_ONCE]
         past = _Past.of(chosen[: MOST - start], policy, environment)
@@ -127,6 +141,7 @@ class _Past:
         requests = list(
             ChangeRequest.objects.filter(pk__in=numbers)
             .select_related("release", "requested_by")
+            .annotate(stated_baselines=F("statement__document__baselines"))
             .only(
                 "number", "kind", "state", "state_since", "requested_at", "policy_version_id", "rules",
                 "running",
@@ -178,7 +193,7 @@ def _reports(
 def _verified(
     environment: Environment, policy: Policy, digests: AbstractSet[str]
 ) -> Mapping[tuple[str, str], datetime]:
-    places = policy.requires.verified_in
+    places = [name for requires in policy.promotion_requirements for name in requires.verified_in]
     if not places:
         return {}
     ended = ChangeRequest.objects.filter(
@@ -198,12 +213,15 @@ def _verified(
 class _Judge:
     """One policy in one environment."""
 
-    def __init__(self, policy: Policy, environment: Environment) -> None:
+    def __init__(
+        self, effective: EffectivePolicy, policy: Policy, environment: Environment
+    ) -> None:
+        self.effective = effective
         self.policy = policy
         self.environment = environment
         self.now = timezone.now()
-        self._holders: dict[str, Mapping[str, frozenset[int]]] = {}
-        self._gates_then: dict[int, Mapping[str, Any]] = {}
+        self._holders: dict[tuple[ApprovalRule, ...], Mapping[str, frozenset[int]]] = {}
+        self._gates_then: dict[tuple[int | None, str], Mapping[str, Any]] = {}
         self._signable: dict[Any, str] = {}
 
     def judge(self, request: ChangeRequest, past: _Past, found: Replay) -> None:
@@ -223,45 +241,48 @@ class _Judge:
         else:
             found.freed += [] if went else [_case(request, _held_then(results))]
             clean = all(outcome == GateVerdict.PASS for outcome, _ in said)
-            if clean and self._is_standard(request, past):
+            policy, standard = self.policy.of_kind(request.kind), None
+            if clean and request.running is not None:
+                policy, standard = self.effective.apply_standard_changes(
+                    policy, request.kind, lambda section: self._standard(section, request, past)
+                )
+            if standard and standard.is_standard:
                 found.standard += 1
             else:
-                self._ask(request, past, found)
+                self._ask(request, policy, past, found)
 
-    def _is_standard(self, request: ChangeRequest, past: _Past) -> bool:
-        """What ran there stands on the request, as it was evaluated last."""
-        if self.policy.standard is None or request.running is None:
-            return False
+    def _standard(self, section: Standard, request: ChangeRequest, past: _Past) -> StandardResult:
+        """Classify the request against the versions that were live at its last evaluation."""
         request.project = self.environment.project
         steps = []
         for item in past.items[request.release_id]:
             to = item.artifact_version
-            there = [each for each in request.running if each["artifact"] == to.artifact.name]
+            there = [each for each in request.running or () if each["artifact"] == to.artifact.name]
             steps.append(Step(to, tuple(_present(each, to) for each in there)))
-        return judge_standard(self.policy.standard, request, steps, ()).is_standard
+        return judge_standard(section, request, steps, ())
 
-    def _ask(self, request: ChangeRequest, past: _Past, found: Replay) -> None:
-        policy = self.policy.of_kind(request.kind)
+    def _ask(self, request: ChangeRequest, policy: Policy, past: _Past, found: Replay) -> None:
         asked_then = {rule["name"] for rule in request.rules}
         for rule in policy.approvals:
             asked_rule = found.rules.setdefault(rule.name, AskedRule(rule))
             asked_rule.asked += 1
             asked_rule.asked_then += rule.name in asked_then
-        if sentence := self._short_of(request.kind, policy, past.makers.get(request.pk, set())):
+        if sentence := self._short_of(policy, past.makers.get(request.pk, set())):
             found.unsignable.append(_case(request, sentence))
 
-    def _short_of(self, kind: str, policy: Policy, makers: AbstractSet[int]) -> str:
-        if kind not in self._holders:
-            self._holders[kind] = holders_at(self.environment, policy.approvals).holders
-        holders = self._holders[kind]
+    def _short_of(self, policy: Policy, makers: AbstractSet[int]) -> str:
+        key = policy.approvals
+        if key not in self._holders:
+            self._holders[key] = holders_at(self.environment, policy.approvals).holders
+        holders = self._holders[key]
         concerned = frozenset(makers & frozenset[int]().union(*holders.values()))
-        if (kind, concerned) not in self._signable:
+        if (key, concerned) not in self._signable:
             rules = [
                 Rule(rule.name, rule.required, holders[rule.name] - concerned)
                 for rule in policy.approvals
             ]
-            self._signable[kind, concerned] = could_ever_be_met(rules).sentence
-        return self._signable[kind, concerned]
+            self._signable[key, concerned] = could_ever_be_met(rules).sentence
+        return self._signable[key, concerned]
 
     def _gates(
         self, request: ChangeRequest, past: _Past, results: Sequence[GateResult]
@@ -303,11 +324,10 @@ class _Judge:
         item: ReleaseItem,
         results: Sequence[GateResult],
     ) -> tuple[GateVerdict | None, str]:
-        key = request.policy_version_id or 0
+        key = (request.policy_version_id, str(request.stated_baselines))  # type: ignore[attr-defined]  # annotated
         if key not in self._gates_then:
-            version = PolicyVersion.objects.filter(pk=key).first()
-            then = Policy.from_document(version.document).gates if version else ()
-            self._gates_then[key] = {each.name: each for each in then}
+            then = evaluated_policy(request)
+            self._gates_then[key] = {each.name: each for each in then.gates} if then else {}
         if self._gates_then[key].get(gate.name) == gate:
             for each in results:
                 if each.name == gate.name and each.item_id == item.pk:
@@ -317,12 +337,14 @@ class _Judge:
     def _before(
         self, request: ChangeRequest, past: _Past, at: datetime, waived: AbstractSet[str]
     ) -> Iterator[tuple[GateVerdict, str]]:
-        wanted = timedelta(hours=self.policy.requires.soak_hours or 0)
-        for name in self.policy.requires.verified_in:
-            since = past.verified.get((request.release.content_digest, name))
-            if f"verified in {name}" not in waived and (since is None or since + wanted > at):
-                long = " for long enough" if since is not None and since <= at else ""
-                yield GateVerdict.INCONCLUSIVE, f"It had not run in {name}{long}."
+        for requires in self.policy.promotion_requirements:
+            wanted = timedelta(hours=requires.soak_hours or 0)
+            for name in requires.verified_in:
+                since = past.verified.get((request.release.content_digest, name))
+                is_early = since is None or since + wanted > at
+                if is_early and requires.gate_name(name) not in waived:
+                    long = " for long enough" if since is not None and since <= at else ""
+                    yield GateVerdict.INCONCLUSIVE, f"It had not run in {name}{long}."
 
     def _authors(self, results: Sequence[GateResult]) -> tuple[GateVerdict, str]:
         said = next((each for each in results if each.name == KNOWN_AUTHORS), None)

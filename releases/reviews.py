@@ -11,8 +11,8 @@ from audit.personal import name_of
 from audit.record import record
 from catalog.models import Absence, EnvironmentUserObjectPermission, User, UserKind
 from releases.audit_events import ReleaseEvent
+from releases.baselines.effective import evaluated_policy
 from releases.models import ChangeKind, ChangeRequest, Review
-from releases.policy_document import Policy
 
 CARRIED_OUT_BY = "deployments.attested"
 """The event that names who carried a change out by hand; it is of the app above."""
@@ -67,6 +67,5 @@ def _owner(change_request: ChangeRequest) -> User | None:
 
 
 def _hours(change_request: ChangeRequest) -> int:
-    version = change_request.policy_version
-    policy = Policy.from_document(version.document) if version else None
+    policy = evaluated_policy(change_request)
     return policy.emergency.review_within_hours if policy else 72

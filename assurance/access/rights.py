@@ -18,8 +18,8 @@ from audit.times import in_utc
 from catalog.grants import ONLY_PEOPLE
 from catalog.models import Environment, Membership, Project, Team, User
 from catalog.permissions import Permission, PortalPermission
-from releases.models import PolicyActivation
-from releases.policy_document import ApprovalRule, Policy
+from releases.baselines.effective import effective_policies
+from releases.policy_document import ApprovalRule
 
 EDIT_POLICIES: Final = PortalPermission.EDIT_POLICIES.value.partition(".")[2]
 MANAGE_PEOPLE: Final = PortalPermission.MANAGE_PEOPLE.value.partition(".")[2]
@@ -55,6 +55,8 @@ _USES: Final[Mapping[str, Collection[str]]] = {
         "releases.policy_created",
         "releases.policy_version_saved",
         "releases.policy_published",
+        "releases.baseline_activated",
+        "releases.baseline_removed",
     },
     Permission.MANAGE_PROJECT.codename: {
         "catalog.project_changed",
@@ -187,14 +189,12 @@ class Place:
 
 
 def places_of(project: Project) -> list[Place]:
-    """Return the environments along the path, each with its rules; two queries."""
+    """Return the environments along the path, each with its rules; three queries."""
     environments = list(project.environments.in_use().order_by("position"))
-    activations = PolicyActivation.objects.filter(
-        environment__in=environments, ended_at=None
-    ).select_related("policy_version")
     rules = {
-        each.environment_id: Policy.from_document(each.policy_version.document).every_rule
-        for each in activations
+        pk: tuple(dict.fromkeys(effective.policy.every_rule))
+        for pk, effective in effective_policies(environments).items()
+        if effective.policy
     }
     return [Place(each, rules.get(each.pk, ())) for each in environments]
 

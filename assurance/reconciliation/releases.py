@@ -17,6 +17,7 @@ from releases.audit_events import ReleaseEvent
 from releases.models import (
     Approval,
     ApprovalDecision,
+    BaselinePolicy,
     CardReview,
     CardRevision,
     ChangeRequest,
@@ -154,6 +155,16 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
         "Policies put in force",
         lambda: in_stream(PolicyActivation.objects.all(), "environment", "environment_id"),
         [ReleaseEvent.POLICY_ACTIVATED],
+    ),
+    Population(
+        "Baseline policies activated",
+        lambda: in_stream(BaselinePolicy.objects.all(), "policy", "policy_id"),
+        [ReleaseEvent.BASELINE_ACTIVATED],
+    ),
+    Population(
+        "Baseline policies removed",
+        lambda: in_stream(BaselinePolicy.objects.exclude(removed_by=None), "policy", "policy_id"),
+        [ReleaseEvent.BASELINE_REMOVED],
     ),
     Population(
         "Revisions of model cards",

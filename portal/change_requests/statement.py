@@ -46,6 +46,11 @@ def _members(document: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
         if policy
         else "none in force",
     )
+    for baseline in document.get("baselines", ()):
+        yield (
+            f"Baseline {baseline['name']}",
+            f"version {baseline['version']}, {baseline['digest']}",
+        )
     yield "Kind of change", document["kind"]
     yield "Not before", _begins(document["not_before"])
     yield from filled_in(document, besides=("kind", "not_before"))

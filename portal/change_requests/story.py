@@ -14,6 +14,7 @@ from deployments.models import Deployment, DeploymentState, DeploymentStep, Step
 from deployments.running import Doubt, Now, runs_in
 from integrations.forges.details import with_forge_details
 from portal.change_requests.parts import Parts, read
+from releases.baselines.effective import evaluated_policy
 from releases.brought import TRAINED
 from releases.commits import Commits, commits_between
 from releases.models import Approval, ChangeRequest, GateResult, ReleaseItem
@@ -141,8 +142,7 @@ class Story:
     @cached_property
     def policy(self) -> Policy | None:
         """The policy that the change request was last evaluated against."""
-        version = self.change_request.policy_version
-        return Policy.from_document(version.document) if version else None
+        return evaluated_policy(self.change_request)
 
     @cached_property
     def reports(self) -> Mapping[tuple[int, str], Parsed]:

@@ -8,10 +8,10 @@ from django.utils import timezone
 
 from catalog.models import User
 from releases.audit_events import ReleaseEvent
-from releases.evaluation import Evaluation, policy_in_force
+from releases.baselines.effective import effective_policy
+from releases.evaluation import Evaluation
 from releases.locking import lock_change_request
 from releases.models import ChangeRequest
-from releases.policy_document import Policy
 from releases.progress import move
 from releases.settling import settle
 from releases.states import CHECKED_AGAIN, OPEN, ChangeRequestState, Verb
@@ -44,8 +44,8 @@ def _missed_its_start(change_request: ChangeRequest, now: datetime, *, by: User)
     planned = change_request.held_until
     if change_request.state != ChangeRequestState.SCHEDULED or planned is None or planned >= now:
         return False
-    version = policy_in_force(change_request.environment_id)
-    hours = Policy.from_document(version.document).missed_start_hours if version else None
+    policy = effective_policy(change_request.environment).policy
+    hours = policy.missed_start_hours if policy else None
     if hours is None or now - planned <= timedelta(hours=hours):
         return False
     move(

@@ -7,11 +7,11 @@ from django.urls import reverse
 from django.utils import timezone
 
 from catalog.models import ArtifactKind, ArtifactVersion, Environment
+from releases.baselines.effective import effective_policy
 from releases.comparing.champion import Champion, champions_in
 from releases.comparing.comparison import Comparison, compare
 from releases.comparing.drawn import Panel, panel_of
 from releases.comparing.known import known_of
-from releases.evaluation import policy_in_force
 from releases.policy_document import Policy
 
 
@@ -50,7 +50,9 @@ def compared_in(version: ArtifactVersion, asked: str = "") -> Against | None:
     found = champions_in([each.pk for each in path], [version.artifact_id])
     champions = {environment: champion for (environment, _), champion in found.items()}
     environment = _chosen(path, champions, version, asked)
-    comparison = comparison_of(version, champions.get(environment.pk), policy_of(environment.pk))
+    comparison = comparison_of(
+        version, champions.get(environment.pk), effective_policy(environment).policy
+    )
     return Against(
         environment=environment,
         comparison=comparison,
@@ -75,12 +77,6 @@ def comparison_of(
     known = known_of(versions, at=timezone.now())
     theirs = known[serving.version.pk] if serving else None
     return compare(known[version.pk], theirs, serving, policy)
-
-
-def policy_of(environment_id: int) -> Policy | None:
-    """Return what is in force there: it knows which direction of a metric is better."""
-    version = policy_in_force(environment_id)
-    return Policy.from_document(version.document) if version else None
 
 
 def is_compared(version: ArtifactVersion) -> bool:

@@ -1,5 +1,6 @@
 """The policy document `gatehouse.policy/v1`: checked when it is saved, typed when it is used."""
 
+from releases.policy_document.combine import is_baseline_name as is_baseline_name
 from releases.policy_document.document import SCHEMA as SCHEMA
 from releases.policy_document.document import ApprovalRule as ApprovalRule
 from releases.policy_document.document import Emergency as Emergency

@@ -55,6 +55,12 @@ class Requires:
 
     verified_in: tuple[str, ...] = ()
     soak_hours: int | None = None
+    prefix: str = ""
+    """Identifies the baseline that the requirement comes from."""
+
+    def gate_name(self, environment: str) -> str:
+        """Return the name of the gate that checks the requirement for one environment."""
+        return f"{self.prefix}verified in {environment}"
 
 
 class Jump(StrEnum):
@@ -117,6 +123,13 @@ class Policy:
     takes_back_by_itself: bool = False
     """Whether the portal asks for the way back when a change fails its verification."""
     standard: Standard | None = None
+    baseline_requires: tuple[Requires, ...] = ()
+    """The `requires` sections of a combined policy, each with its own soak time."""
+
+    @property
+    def promotion_requirements(self) -> tuple[Requires, ...]:
+        """Every `requires` section that applies."""
+        return (self.requires, *self.baseline_requires)
 
     @property
     def every_rule(self) -> tuple[ApprovalRule, ...]:

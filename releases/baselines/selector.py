@@ -1,0 +1,42 @@
+"""The scope of a baseline policy."""
+
+from collections.abc import Iterable
+from typing import NamedTuple, Self
+
+from catalog.models.project import Environment, EnvironmentQuerySet
+
+
+class Selector(NamedTuple):
+    """Selects the environments that match all three criteria. An empty criterion matches everything."""
+
+    tiers: frozenset[str]
+    risk_tiers: frozenset[str]
+    project_ids: frozenset[int]
+
+    @classmethod
+    def of(
+        cls, tiers: Iterable[str], risk_tiers: Iterable[str], project_ids: Iterable[int]
+    ) -> Self:
+        """Build a selector from lists."""
+        return cls(frozenset(tiers), frozenset(risk_tiers), frozenset(project_ids))
+
+    def matches(self, tier: str, risk_tier: str, project_id: int) -> bool:
+        """Return whether an environment with these values is selected."""
+        values = (tier, risk_tier, project_id)
+        return all(
+            not allowed or value in allowed for allowed, value in zip(self, values, strict=True)
+        )
+
+    def includes(self, other: "Selector") -> bool:
+        """Return whether this selects every environment, present or future, that `other` selects."""
+        return all(
+            not ours or (theirs and theirs <= ours)
+            for ours, theirs in zip(self, other, strict=True)
+        )
+
+    def environments(self) -> EnvironmentQuerySet:
+        """Return the selected environments, including retired ones."""
+        lookups = ("tier__in", "project__risk_tier__in", "project__in")
+        return Environment.objects.filter(
+            **{lookup: allowed for lookup, allowed in zip(lookups, self, strict=True) if allowed}
+        )

@@ -1,0 +1,31 @@
+from releases.actions.approve import approve
+from releases.actions.reevaluate import reevaluate
+from releases.models import BaselinePolicy
+
+RISK = {"name": "risk", "roles": ["risk"], "required": 1}
+
+
+def add_baseline(scene, name="org", *, scope=None, **document):
+    version = scene.policy(name, **{"gates": [], "approvals": [], **document})
+    return BaselinePolicy.objects.create(
+        policy=version.policy, policy_version=version, activated_by=scene.admin, **(scope or {})
+    )
+
+
+def refreshed(scene, request):
+    return reevaluate(request.number, by=scene.admin)
+
+
+def approve_as(request, *people):
+    for person in people:
+        request.refresh_from_db()
+        request = approve(request.number, statement_digest=request.statement.digest, by=person)
+    return request
+
+
+def rules_of(request):
+    return {rule["name"]: rule["required"] for rule in request.rules}
+
+
+def gates_of(request):
+    return {gate.name: gate.outcome for gate in request.gate_results.all()}
