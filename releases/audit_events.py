@@ -17,6 +17,11 @@ class ReleaseEvent(EventName):
     POLICY_VERSION_SAVED = "releases.policy_version_saved", "{actor} saved {object} as a draft."
     POLICY_PUBLISHED = "releases.policy_published", "{actor} published {object}."
     POLICY_ACTIVATED = "releases.policy_activated", "{actor} put {policy} in force in {object}."
+    BASELINE_ACTIVATED = (
+        "releases.baseline_activated",
+        "{actor} activated {object} as a baseline for {scope}.",
+    )
+    BASELINE_REMOVED = "releases.baseline_removed", "{actor} removed the baseline {object}."
     SEALED = "releases.sealed", "{actor} sealed the release {object} with {items}."
     BARRED = "releases.barred", "{actor} barred {object}{where}: {reason}"
     BAR_LIFTED = "releases.bar_lifted", "{actor} lifted the bar on {object}: {reason}"

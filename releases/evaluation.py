@@ -16,6 +16,7 @@ from catalog.models import ArtifactVersion, Environment
 from models_registry import identity
 from releases.authorship import Authors, authors_of, brought_along
 from releases.bars import BarOn, bars_on, standing
+from releases.baselines.effective import effective_policy
 from releases.dry_run import DryRun, DryRunResult, dry_run_of, obstacles_of
 from releases.eligibility import Approvers, approvers_of
 from releases.findings import GateFinding, findings_of
@@ -24,7 +25,6 @@ from releases.models import (
     Approval,
     ApprovalDecision,
     ChangeRequest,
-    PolicyActivation,
     PolicyVersion,
     ReleaseItem,
 )
@@ -130,10 +130,9 @@ def evaluate(
     Args:
         items: what is in the release, with their versions and artifacts, where somebody has read it before.
     """
-    version = policy_in_force(change_request.environment_id)
-    policy = (
-        Policy.from_document(version.document).of_kind(change_request.kind) if version else None
-    )
+    effective = effective_policy(change_request.environment)
+    version = effective.version
+    policy = effective.policy.of_kind(change_request.kind) if effective.policy else None
     if items is None:
         found = change_request.release.items.select_related("artifact_version__artifact")
         items = list(found.order_by("id"))
@@ -155,13 +154,21 @@ def evaluate(
         asked = findings_of(change_request, policy, items, for_gates, at)
         gates = tuple(with_waivers(asked, change_request, approvers.excluded, at))
     standard = None
-    if policy and policy.standard:
-        standard = judge_standard(policy.standard, change_request, steps, gates)
-        policy = replace(policy, approvals=()) if standard.is_standard else policy
+    if policy:
+        all_rules = policy.approvals
+        policy, standard = effective.apply_standard_changes(
+            policy,
+            change_request.kind,
+            lambda section: judge_standard(section, change_request, steps, gates),
+        )
+        if policy.approvals and policy.approvals != all_rules:
+            approvers = approvers_of(
+                change_request, policy.approvals, versions, authors, signed_before or set()
+            )
     bars = bars_on(change_request.release, versions)
     stated = [finding.as_input for finding in gates]
     document = statement_of(
-        change_request, version, stated, steps, bars, standard.stated if standard else None
+        change_request, effective, stated, steps, bars, standard.stated if standard else None
     )
     digest = digest_of_statement(document)
     known, can_be_tried = _of_target(change_request, versions)
@@ -178,7 +185,8 @@ def evaluate(
         steps=tuple(steps),
         approvals=tuple(_standing(change_request, digest, policy, approvers, at)),
         obstacles=(
-            *_obstacles(change_request, policy, approvers),
+            *_obstacles(change_request, policy if version else None, approvers),
+            *effective.obstacles(change_request.environment),
             *identity.obstacles_of(versions),
             *_seen_by_nobody(change_request, policy, steps),
             *known,
@@ -202,16 +210,6 @@ def _signed_before(change_request: ChangeRequest) -> set[int] | None:
     if statement is None or "running" in statement.document:
         return None
     return set(statement.approvals.filter(voided_at=None).values_list("person", flat=True))
-
-
-def policy_in_force(environment_id: int) -> PolicyVersion | None:
-    """Return the policy version that is active in the environment, if any."""
-    activation = (
-        PolicyActivation.objects.filter(environment_id=environment_id, ended_at=None)
-        .select_related("policy_version__policy")
-        .first()
-    )
-    return activation.policy_version if activation else None
 
 
 def _obstacles(

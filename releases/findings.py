@@ -201,8 +201,9 @@ def _verified_before(
 ) -> list[GateFinding]:
     versions = [item.artifact_version for item in items]
     return [
-        GateFinding(f"verified in {each.environment}", None, each.outcome, None, each.changes_at)
-        for each in verified_before(change_request, policy.requires, versions, at)
+        GateFinding(requires.gate_name(each.environment), None, each.outcome, None, each.changes_at)
+        for requires in policy.promotion_requirements
+        for each in verified_before(change_request, requires, versions, at)
     ]
 
 

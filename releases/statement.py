@@ -13,6 +13,7 @@ from django.db.models import TextField
 from django.utils.module_loading import import_string
 
 from releases.bars import BarOn
+from releases.baselines.effective import EffectivePolicy
 from releases.canonical import digest_of
 from releases.models import ChangeRequest, PolicyVersion
 from releases.step import Step, as_stated, covers
@@ -24,6 +25,7 @@ _SAID = {
     "environment": "the environment",
     "target": "the target",
     "policy": "the policy",
+    "baselines": "a baseline policy",
     "gates": "the gate inputs",
     "kind": "the kind of change",
     "not_before": "the time it may begin",
@@ -34,7 +36,7 @@ _SAID = {
 
 def statement_of(
     change_request: ChangeRequest,
-    policy_version: PolicyVersion | None,
+    policies: EffectivePolicy,
     gates: Sequence[Mapping[str, Any]],
     steps: Sequence[Step],
     bars: Sequence[BarOn],
@@ -46,7 +48,9 @@ def statement_of(
     nothing else differs and what it showed covers the step that is left; see ``releases.step``. Statements of
     old do not say what ran there: what was there when the request was evaluated last stands for it.
     """
-    said = _said(change_request, policy_version, gates) | _lifted(bars)
+    said = _said(change_request, policies.version, gates) | _lifted(bars)
+    if policies.baseline_versions:
+        said["baselines"] = [_policy(version) for version in policies.baseline_versions]
     if standard is not None:
         said["standard"] = dict(standard)
     present = change_request.statement

@@ -15,9 +15,15 @@ from django.db.models import Q
 from releases.findings import KNOWN_AUTHORS, GateFinding
 from releases.models import ChangeRequest, Waiver
 from releases.outcomes import GateVerdict
+from releases.policy_document import is_baseline_name
 
 NEVER_WAIVED: Final = frozenset({KNOWN_AUTHORS})
 """Without it nobody could be kept from signing their own change; a policy may allow unknown authors."""
+
+
+def can_be_waived(gate: str) -> bool:
+    """Return whether a waiver can cover the gate. Projects cannot waive a baseline's gates."""
+    return gate not in NEVER_WAIVED and not is_baseline_name(gate)
 
 
 def with_waivers(
@@ -64,7 +70,7 @@ def _waived(finding: GateFinding, waivers: Sequence[Waiver]) -> GateFinding:
     makers = evidence_makers(finding)
     for waiver in waivers:
         meant = waiver.gate == finding.gate and waiver.artifact_version_id in {None, version}
-        if meant and finding.gate not in NEVER_WAIVED and waiver.waived_by_id not in makers:
+        if meant and can_be_waived(finding.gate) and waiver.waived_by_id not in makers:
             ends = [waiver.expires_at, finding.runs_out_at]
             return finding._replace(
                 outcome=replace(finding.outcome, outcome=GateVerdict.WAIVED),

@@ -13,8 +13,8 @@ from catalog.permissions import Permission, require
 from catalog.validation import check_fields
 from releases.audit_events import ReleaseEvent
 from releases.bars import refuse_barred
+from releases.baselines.effective import effective_policy
 from releases.calendar.environment_calendar import calendar_of
-from releases.evaluation import policy_in_force
 from releases.models import ChangeKind, ChangeRequest, Release
 from releases.policy_document import Policy
 from releases.settling import settle
@@ -58,7 +58,7 @@ def submit(
     if when == NEXT_WINDOW:
         asked["not_before"] = _next_window(locked, asked.get("not_before"))
     change_request = _filled_in(release, locked, asked)
-    policy = _policy_there(locked)
+    policy = effective_policy(locked).policy
     _check(change_request, policy)
     _refuse_second(release, locked, takes_back)
     refuse_barred(release)
@@ -150,11 +150,6 @@ def _refuse_second(
             "Follow that one, or withdraw it first.",
             extra={"change_request": other.number},
         )
-
-
-def _policy_there(environment: Environment) -> Policy | None:
-    version = policy_in_force(environment.pk)
-    return Policy.from_document(version.document) if version else None
 
 
 def _time_to_live(policy: Policy | None) -> timedelta:

@@ -22,7 +22,7 @@ from releases.models import ChangeRequest, Waiver
 from releases.outcomes import GateVerdict
 from releases.settling import settle
 from releases.states import CHECKED_AGAIN
-from releases.waiving import NEVER_WAIVED, evidence_makers
+from releases.waiving import NEVER_WAIVED, can_be_waived, evidence_makers
 
 LONGEST: Final = timedelta(days=366)
 LONGEST_TEXT: Final = 2000
@@ -110,7 +110,7 @@ def waivable(change_request: ChangeRequest) -> dict[str, str]:
     says: dict[str, str] = {}
     for each in change_request.gate_results.all():
         blocks = not GateVerdict(each.outcome).lets_through or each.outcome == GateVerdict.WAIVED
-        if blocks and each.name not in NEVER_WAIVED:
+        if blocks and can_be_waived(each.name):
             says[each.name] = f"{says.get(each.name, '')} {each.detail}".strip()
     return says
 
@@ -131,6 +131,12 @@ def _held_up_by(evaluation: Evaluation, gate: str, version: int | None) -> GateF
     if not found:
         names = ", ".join(dict.fromkeys(each.gate for each in blocking)) or "none"
         raise InvalidInput.of("gate", f"No gate {gate!r:.80} holds this up. These do: {names}.")
+    if not can_be_waived(gate):
+        raise InvalidInput.of(
+            "gate",
+            f"The gate {gate} belongs to a baseline policy and cannot be waived. Fix the cause, or ask a "
+            "policy administrator to change the baseline.",
+        )
     if version is None:
         return found[0]
     for each in found:

@@ -1,5 +1,6 @@
 """The nouns of the decision."""
 
+from releases.models.baseline import BaselinePolicy
 from releases.models.calendar import (
     CalendarAddress,
     Lock,
@@ -32,6 +33,7 @@ __all__ = [
     "DATA_KINDS",
     "Approval",
     "ApprovalDecision",
+    "BaselinePolicy",
     "CalendarAddress",
     "CardReview",
     "CardRevision",
