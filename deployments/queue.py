@@ -1,12 +1,15 @@
 """Nudges of the carry-out: sent after the commit, by name. A lost one costs one sweep's interval."""
 
 from collections.abc import Iterator
+from datetime import timedelta
+from typing import Any
 
+from django.conf import settings
 from django.db.models import QuerySet
 from django.utils import timezone
 
 from catalog import nudges
-from deployments.models import UNFINISHED, Deployment, DeploymentState
+from deployments.models import Deployment, DeploymentState
 from models_registry.models import ModelVersion
 from releases.models import ChangeRequest
 from releases.queue import CARRY_OUT
@@ -38,27 +41,37 @@ def nudge_reevaluation_of(environment_id: int) -> None:
 
 
 def nudge_next(environment_id: int) -> None:
-    """Let a worker begin what was asked for first in this environment."""
+    """Let a worker start the head of this environment's queue."""
     waiting = ChangeRequest.objects.waiting_for_carry_out().filter(environment_id=environment_id)
     number = waiting.values_list("number", flat=True).first()
     if number is not None:
         nudge(number)
 
 
+def find_unreported() -> QuerySet[Deployment]:
+    """Return the deployments whose pipeline run may no longer hold the queue."""
+    cutoff = timezone.now() - timedelta(seconds=settings.GATE_RUN_TIMEOUT_SECONDS)
+    return Deployment.objects.unfinished().filter(change_request__run_cleared_at__lte=cutoff)
+
+
 def forgotten() -> Iterator[int]:
     """Yield the change requests that no worker is busy with although one could be.
 
     Abandoned and retried deployments, and the head of the queue of every environment in which
-    nothing is being carried out.
+    nothing is being deployed, or a pipeline run has not reported in time.
     """
     yield from Deployment.objects.abandoned().values_list("change_request_id", flat=True)
-    busy = Deployment.objects.filter(state__in=UNFINISHED).values("environment_id")
-    waiting = ChangeRequest.objects.waiting_for_carry_out().exclude(environment_id__in=busy)
-    yield from (
-        waiting.order_by("environment_id", "number")
-        .distinct("environment_id")
-        .values_list("number", flat=True)
-    )
+    waiting = ChangeRequest.objects.waiting_for_carry_out().exclude(environment_id__in=_busy())
+    heads: dict[int, int] = {}
+    for environment_id, number in waiting.values_list("environment_id", "number"):
+        heads.setdefault(environment_id, number)
+    yield from heads.values()
+
+
+def _busy() -> QuerySet[Deployment, dict[str, Any]]:
+    """Return a subquery for the environments in which the queue has to wait."""
+    unfinished = Deployment.objects.unfinished()
+    return unfinished.exclude(pk__in=find_unreported()).values("environment_id")
 
 
 def models_about_to_go(number: int) -> QuerySet[ModelVersion]:
@@ -66,9 +79,8 @@ def models_about_to_go(number: int) -> QuerySet[ModelVersion]:
 
     Those of a registry that is switched off are left out: it is asked nothing.
     """
-    busy = Deployment.objects.filter(state__in=UNFINISHED).values("environment_id")
     about_to_go = ChangeRequest.objects.waiting_for_carry_out().filter(pk=number)
-    releases = about_to_go.exclude(environment_id__in=busy).values("release_id")
+    releases = about_to_go.exclude(environment_id__in=_busy()).values("release_id")
     return ModelVersion.objects.filter(
         artifact_version__releases__in=releases, model__registry__is_active=True
     ).order_by("pk")

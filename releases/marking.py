@@ -4,6 +4,7 @@ from django.db.models import Q
 from django.utils import timezone
 
 from releases.models import ChangeRequest
+from releases.models.change_request import AWAITS_DEPLOYER
 from releases.queue import nudge_reevaluation
 from releases.states import CHECKED_AGAIN
 
@@ -17,5 +18,11 @@ def mark_for_evaluation(concerned: Q) -> None:
         .values_list("number", flat=True)
     )
     ChangeRequest.objects.filter(pk__in=numbers).update(check_again_at=timezone.now())
-    for number in numbers:
+    # A started request is skipped if locked: ending it locks the open ones, in the opposite order.
+    started = ChangeRequest.objects.filter(concerned, AWAITS_DEPLOYER)
+    if tracked := list(started.values_list("number", flat=True)):
+        unlocked = started.select_for_update(of=("self",), no_key=True, skip_locked=True)
+        marked = list(unlocked.values_list("number", flat=True))
+        ChangeRequest.objects.filter(pk__in=marked).update(check_again_at=timezone.now())
+    for number in (*numbers, *tracked):
         nudge_reevaluation(number)

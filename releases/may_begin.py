@@ -1,4 +1,4 @@
-"""May a change request begin now? Scheduling, looking again and claiming ask this; nothing else decides.
+"""May a change request begin now? The part of the clearance check (``releases.clearance``) about time.
 
 It is about the moment. Gates and signatures decide before (``releases.evaluation``), and the queue of an
 environment only puts those in order that may begin.
@@ -20,6 +20,7 @@ class MayBegin:
 
     holds: tuple[StartHold, ...]
     calendar: Calendar
+    at: datetime
 
     @property
     def now(self) -> bool:
@@ -45,11 +46,17 @@ class MayBegin:
 
     @property
     def look_again_at(self) -> datetime | None:
-        """When the first hold ends, so that the answer is another one."""
-        return min((hold.until for hold in self.holds if hold.until is not None), default=None)
+        """When the result may change: the first hold ends, a freeze starts or a change window closes."""
+        if self.holds:
+            times = [hold.until for hold in self.holds]
+        else:
+            entries = self.calendar.entries
+            spans = (entry.at(self.at) or entry.after(self.at) for entry in entries)
+            times = [span.starts if span.starts > self.at else span.ends for span in spans if span]
+        return min((time for time in times if time is not None), default=None)
 
 
 def may_begin(change_request: ChangeRequest, *, at: datetime) -> MayBegin:
     """Ask everything that can hold a start; reading only."""
     calendar = calendar_for(change_request, at=at)
-    return MayBegin((*holds_of(change_request, at), *of_calendar(calendar, at)), calendar)
+    return MayBegin((*holds_of(change_request, at), *of_calendar(calendar, at)), calendar, at)

@@ -14,7 +14,7 @@ from catalog.models import Environment, the_portal
 from releases.actions.reevaluate import reevaluate as reevaluate_change_request
 from releases.evaluation import LOOK_AGAIN
 from releases.models import ChangeRequest
-from releases.models.change_request import ChangeRequestQuerySet
+from releases.models.change_request import AWAITS_DEPLOYER, ChangeRequestQuerySet
 from releases.states import GRANTED, OPEN
 
 log = structlog.get_logger(__name__)
@@ -79,4 +79,4 @@ def _reevaluate_one_of_many(number: int) -> None:
 
 
 def _open() -> ChangeRequestQuerySet:
-    return ChangeRequest.objects.filter(state__in=OPEN)
+    return ChangeRequest.objects.filter(Q(state__in=OPEN) | AWAITS_DEPLOYER)

@@ -1,4 +1,4 @@
-"""A person says, under their name, how a deployment by hand went, or whether what arrived is good."""
+"""Report the result of a manual deployment, or answer a post-deploy check that asks a person."""
 
 from django.db import transaction
 
@@ -10,8 +10,8 @@ from deployments.audit_events import DeploymentEvent
 from deployments.checks.kind import CHECK, WORD
 from deployments.checks.registry import title_of, waits_for_word
 from deployments.errors import NotWaiting
-from deployments.executors.registry import executor_of
 from deployments.models import Deployment, DeploymentState, DeploymentStep, StepState, StepVerb
+from deployments.pipeline_runs import is_deployed_manually
 from deployments.queue import nudge
 from deployments.results import Result, checked, take
 
@@ -22,23 +22,29 @@ def attest(
 ) -> Deployment:
     """End a deployment by hand, or answer a check that asks for a person's word.
 
-    Whoever may deploy there may attest, whoever asked or signed.
+    Any person who may deploy there may attest. So may the service account whose run used the approval.
 
     Args:
         step: the id of the check's step that ``by`` has looked at, if they say which.
 
     Raises:
         NotFound: there is no such deployment.
-        NotPermitted: without ``deploy_to_environment``, or the caller is a machine.
+        NotPermitted: without ``deploy_to_environment``, or the caller is any other service account.
         NotWaiting: it is neither by hand nor at such a check, or has ended.
         InvalidInput: the result or the comment does not fit.
     """
     if not Deployment.objects.filter(pk=deployment_id).exists():
         raise NotFound("There is no such deployment.")
     deployment = Deployment.objects.lock_with_request(deployment_id)
+    if not by.is_person and by.pk == deployment.change_request.run_account_id:
+        require(Permission.SUBMIT_CHANGE, by, deployment.environment)
+        record_manual_result(deployment, result, comment, by=by)
+        return deployment
     require(Permission.DEPLOY, by, deployment.environment)
     if not by.is_person:
-        raise NotPermitted("Only a person can attest; a machine reports through a webhook.")
+        raise NotPermitted(
+            "Only a person can attest, or the pipeline run that used the approval at the gate."
+        )
     asked = _asked(deployment)
     if step is not None and (asked is None or asked.pk != step):
         raise NotWaiting(
@@ -46,12 +52,22 @@ def attest(
         )
     if asked is not None:
         _answer(deployment, asked, result, comment, by=by)
-        return deployment
-    by_hand = executor_of(deployment.environment.target).is_attested
-    if not by_hand or deployment.state != DeploymentState.WAITING:
+    else:
+        record_manual_result(deployment, result, comment, by=by)
+    return deployment
+
+
+def record_manual_result(deployment: Deployment, result: str, comment: str, *, by: User) -> None:
+    """End a locked manual deployment; the caller has authorized ``by``.
+
+    Raises:
+        NotWaiting: the target is not manual, or the deployment has ended.
+        InvalidInput: the result or the comment is invalid.
+    """
+    if deployment.is_finished or not is_deployed_manually(deployment.change_request):
         raise NotWaiting(
             f"The {deployment.audit_object['label']} is {deployment.get_state_display().lower()}; "
-            "a person attests what waits to be carried out by hand."
+            "a result can only be reported for an unfinished deployment to a manual target."
         )
     outcome, said = checked(result, comment)
     take(
@@ -60,9 +76,8 @@ def attest(
         said,
         event=DeploymentEvent.ATTESTED,
         by=by,
-        who="A person",
+        who="A person" if by.is_person else "The pipeline",
     )
-    return deployment
 
 
 def _asked(deployment: Deployment) -> DeploymentStep | None:

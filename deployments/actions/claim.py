@@ -13,28 +13,42 @@ from deployments.audit_events import DeploymentEvent
 from deployments.executors.registry import executor_of
 from deployments.executors.work import Work, lease_end
 from deployments.models import Deployment, DeploymentState, DeploymentStep, Target
+from deployments.pipeline_runs import end_unreported_run, is_deployed_manually
 from deployments.queue import nudge, nudge_next
 from releases import progress
 from releases.actions.reevaluate import still_stands
 from releases.calendar.turns import read_calendar_to_begin
+from releases.clearance import Clearance, check_clearance
+from releases.clearance.tracking import store_clearance
 from releases.locking import lock_change_request
 from releases.models import ChangeRequest
 from releases.queue import nudge_reevaluation
 from releases.states import ChangeRequestState
 
 WITHOUT_TARGET = timedelta(minutes=10)
-SOON_LOOKED_AT = timedelta(minutes=1)
-"""What is overdue for longer holds nobody up."""
 
 
 @transaction.atomic(durable=True)
 def claim(number: int, *, worker: str) -> Work | None:
     """Give this worker the lease, or None when there is nothing for it to do now.
 
-    The environment's row is locked first: whoever else wants to deploy there waits for this short
-    transaction and then sees that it is taken. What cannot begin now stays queued; whoever finishes
-    wakes the next one.
+    A request without clearance stays queued; the deployment that ends wakes the next one.
     """
+    change_request = lock_for_start(number)
+    if change_request is None:
+        return None
+    holder = f"{worker[:100]}#{secrets.token_hex(6)}"
+    busy = Deployment.objects.unfinished().filter(environment=change_request.environment).first()
+    if busy is not None:
+        # What a backup was in the middle of may have ended long ago, and newer work may run there.
+        return None if why_nothing_begins() else _take_over(busy, change_request, holder)
+    if change_request.state != ChangeRequestState.QUEUED:
+        return None
+    return start_if_cleared(change_request, check_clearance(change_request), holder=holder)
+
+
+def lock_for_start(number: int) -> ChangeRequest | None:
+    """Lock the calendar, the environment and the request, so that a clearance holds until the commit."""
     read_calendar_to_begin()
     environment = (
         Environment.objects.select_for_update(of=("self",), no_key=True)
@@ -43,40 +57,45 @@ def claim(number: int, *, worker: str) -> Work | None:
     )
     if environment is None:
         return None
-    change_request = lock_change_request(number)
-    holder = f"{worker[:100]}#{secrets.token_hex(6)}"
-    busy = Deployment.objects.unfinished().filter(environment=environment).first()
-    if busy is not None:
-        # What a backup was in the middle of may have ended long ago, and newer work may run there.
-        return None if why_nothing_begins() else _take_over(busy, change_request, holder)
-    if change_request.state != ChangeRequestState.QUEUED or not _is_next(change_request):
-        return None
-    if still_stands(change_request, by=the_portal()) is not None:
-        nudge_next(environment.pk)
-        return None
-    return _begin(change_request, holder)
+    end_unreported_run(environment.pk)
+    return lock_change_request(number)
 
 
-def _is_next(change_request: ChangeRequest) -> bool:
-    """Return whether nobody goes first in this environment; if somebody does, wake them.
+def start_if_cleared(
+    change_request: ChangeRequest, clearance: Clearance, *, holder: str = ""
+) -> Work | None:
+    """Start the deployment of a queued request, or update its state and wake the one that goes first.
 
-    When a freeze ends, several may begin at once: they are looked at before the first one does.
+    Args:
+        change_request: from ``lock_for_start``.
+        clearance: checked since it was locked.
+        holder: the worker that takes the lease. Without one, any worker continues the deployment.
     """
-    now = timezone.now()
-    others = ChangeRequest.objects.filter(environment=change_request.environment_id)
-    due = others.filter(
-        state=ChangeRequestState.SCHEDULED, check_again_at__range=(now - SOON_LOOKED_AT, now)
-    )
-    if numbers := list(due.order_by("number").values_list("number", flat=True)):
-        for number in numbers:
-            nudge_reevaluation(number)
-        return False  # the sweep comes again in seconds
-    queue = ChangeRequest.objects.waiting_for_carry_out()
-    first = queue.filter(environment_id=change_request.environment_id).first()
-    if first is None or first.pk == change_request.pk:
-        return True
-    nudge(first.number)
-    return False
+    if clearance.is_final:
+        nudge_reevaluation(change_request.number)  # which expires it
+        return None
+    if clearance.blocked_by is not None:
+        _wake(clearance.blocked_by)
+        return None
+    if still_stands(change_request, clearance.evaluation, by=the_portal()) is not None:
+        nudge_next(change_request.environment_id)
+        return None
+    if not clearance.granted:
+        return None
+    work = _begin(change_request, holder)
+    if is_deployed_manually(change_request):
+        store_clearance(change_request, clearance)
+    if not holder:
+        nudge(change_request.number)
+    return work
+
+
+def _wake(number: int) -> None:
+    state = ChangeRequest.objects.values_list("state", flat=True).get(pk=number)
+    if state == ChangeRequestState.QUEUED:
+        nudge(number)
+    elif state == ChangeRequestState.SCHEDULED:
+        nudge_reevaluation(number)
 
 
 def _begin(change_request: ChangeRequest, holder: str) -> Work:
@@ -87,7 +106,7 @@ def _begin(change_request: ChangeRequest, holder: str) -> Work:
         environment=change_request.environment,
         give_up_at=timezone.now() + allowed,
         lease_holder=holder,
-        lease_until=lease_end(),
+        lease_until=lease_end() if holder else timezone.now(),
     )
     steps = executor_of(target).steps(change_request, target) if target else []
     DeploymentStep.objects.bulk_create(
@@ -102,7 +121,8 @@ def _begin(change_request: ChangeRequest, holder: str) -> Work:
         for position, step in enumerate(steps, start=1)
     )
     progress.begin(change_request, by=the_portal())
-    record(DeploymentEvent.STARTED, subject=deployment, by=the_portal(), worker=deployment.worker)
+    worker = deployment.worker or "A CI gate"
+    record(DeploymentEvent.STARTED, subject=deployment, by=the_portal(), worker=worker)
     return Work(deployment)
 
 

@@ -10,8 +10,14 @@ from django.utils import timezone
 
 from integrations.calling import Away, Gone, NotDone
 from integrations.deployment_gates.actions.take_question import take_question
-from integrations.deployment_gates.keeping import keep, settled, text_of
-from integrations.deployment_gates.matching import Match, standing_of
+from integrations.deployment_gates.keeping import (
+    decide,
+    evaluate_due_requests,
+    keep,
+    release_approval,
+    text_of,
+)
+from integrations.deployment_gates.matching import Match
 from integrations.deployment_gates.models import GateConnection, GateRequest, GateState
 from integrations.deployment_gates.registry import known_systems
 from integrations.deployment_gates.system import System
@@ -73,19 +79,21 @@ def _look_at(system: System, connection: GateConnection, request: GateRequest) -
     if request.expires_at <= timezone.now():
         request.end(GateState.EXPIRED, request.said)
         return
+    if not system.is_called(request):
+        return  # the job polls; a cancelled one must not use up an approval
     try:
-        if system.heard_every:
-            # A run that was cancelled there says so now, before an approval is used up for it.
-            _say(system, connection, request, text_of(standing_of(request)))
+        evaluate_due_requests(request)
         with transaction.atomic(durable=True):
-            standing = _last_word(system, request, settled(request))
+            locked = GateRequest.objects.select_for_update()
+            request.refresh_from_db(fields=["has_claimed", "change_request"], from_queryset=locked)
+            standing = _last_word(system, request, decide(request))
         if standing.yes is None:
             _say(system, connection, request, text_of(standing))
         else:
             _answer(system, connection, request, standing)
     except Gone as gone:
         with transaction.atomic(durable=True):
-            request.has_claimed = False
+            release_approval(request)
             request.end(GateState.EXPIRED, gone.sentence)
 
 
@@ -95,7 +103,8 @@ def _last_word(system: System, request: GateRequest, standing: Match) -> Match:
     if not system.last_word or standing.yes is not None or timezone.now() < ends:
         return standing
     text = f"{standing.text} {system.title} waits no longer: start the run again after that."
-    return replace(standing, yes=False, text=text)
+    logged = f"{system.title} stopped waiting before the change request was cleared."
+    return replace(standing, yes=False, text=text, logged=logged)
 
 
 def _answer(
@@ -107,8 +116,12 @@ def _answer(
     except (Away, Gone):
         raise
     except NotDone as refused:
-        # It was answered there by somebody else, or does not wait any more.
-        text = refused.sentence
+        with transaction.atomic(durable=True):
+            release_approval(request)
+        raise Away(
+            f"{system.title} did not accept the decision for run {request.run}. Check that the "
+            f"connection's account may approve deployments to {request.named}. {refused.sentence}"
+        ) from refused
     with transaction.atomic(durable=True):
         keep(request, standing, text)
 

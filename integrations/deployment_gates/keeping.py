@@ -1,29 +1,89 @@
-"""Keep an answer with its event, in the caller's transaction."""
+"""Decide a gate request with the clearance check, and store the decision with its event."""
 
 from typing import Any
 
+from django.db.models import Q
+from django.utils import timezone
+
 from audit.record import record
 from catalog.models import the_portal
+from deployments.actions.claim import lock_for_start, start_if_cleared
+from deployments.pipeline_runs import assign_to_run, unassign_run
+from deployments.queue import models_about_to_go
 from integrations.deployment_gates.audit_events import GateEvent
 from integrations.deployment_gates.matching import Match, standing_of
 from integrations.deployment_gates.models import GateConnection, GateRequest, GateState
 from integrations.deployment_gates.registry import known_systems
 from integrations.notifications.message import page
+from models_registry.last_look import FRESH
+from releases.actions.reevaluate import reevaluate
+from releases.clearance import check_clearance
+from releases.locking import lock_change_request
 from releases.models import ChangeRequest
 from releases.rows import address_of
+from releases.states import BEGUN, GRANTED, OPEN, ChangeRequestState
 
 
-def settled(question: GateRequest) -> Match:
-    """Return how it stands; before a yes the change request is this run's, and no other run gets it."""
-    standing = standing_of(question)
-    if standing.yes and standing.request:
-        ChangeRequest.objects.select_for_update(no_key=True).get(pk=standing.request.pk)
-        standing = standing_of(question)
-        question.has_claimed = standing.yes is True
-    if question.has_claimed or question.change_request != standing.request:
-        question.change_request = standing.request
+def evaluate_due_requests(question: GateRequest) -> None:
+    """Update the request and its competitors if no worker has yet. Call outside a transaction."""
+    request = standing_of(question).request
+    if request is None:
+        return
+    due = ChangeRequest.objects.filter(
+        Q(state__in=GRANTED) | Q(pk=request.pk, state__in=OPEN),
+        environment=request.environment_id,
+        check_again_at__lte=timezone.now(),
+    )
+    for number in due.order_by("number").values_list("number", flat=True):
+        reevaluate(number, by=the_portal())
+
+
+def decide(question: GateRequest) -> Match:
+    """Decide in the caller's transaction. A yes starts the deployment and reserves the approval."""
+    match = standing_of(question)
+    request = lock_for_start(match.request.pk) if match.request and match.needs_clearance else None
+    if request is not None:
+        question.change_request = request
+        match = standing_of(question)  # another run may have taken it while we waited for the lock
+        if match.needs_clearance:
+            match = _clear(question, request) if match.request == request else Match(match.text)
+    if question.state == GateState.WAITING:
+        question.change_request = match.request
         question.save(update_fields=["change_request", "has_claimed"])
-    return standing
+    return match
+
+
+def _clear(question: GateRequest, request: ChangeRequest) -> Match:
+    clearance = check_clearance(request, is_retry=question.has_claimed)
+    if request.state == ChangeRequestState.QUEUED:
+        unverified = models_about_to_go(request.pk).exclude(confirmed_at__gt=timezone.now() - FRESH)
+        if clearance.granted and unverified.exists():
+            return Match(f"{request.label}: A worker is verifying its models.", request)
+        start_if_cleared(request, clearance)
+        if clearance.granted and request.state not in BEGUN:  # superseded instead of started
+            clearance = check_clearance(request)
+    if not clearance.granted:
+        text = " ".join(clearance.reasons)
+        if clearance.blocked_by:
+            text += f" See {page(address_of(clearance.blocked_by))} for the blocker."
+        if clearance.is_final:
+            return Match(text, request, yes=False, logged=clearance.reasons[-1])
+        return Match(f"{request.label}: {text}", request)
+    if not question.has_claimed:
+        question.has_claimed = True
+        assign_to_run(request, question.asked_by)
+    return Match(f"{request.label} is approved and may begin.", request, yes=True)
+
+
+def release_approval(question: GateRequest) -> None:
+    """Free the approval that ``decide`` reserved, because the CI system did not let the job run."""
+    if not question.has_claimed or question.change_request_id is None:
+        return
+    question.has_claimed = False
+    question.save(update_fields=["has_claimed"])
+    request = lock_change_request(question.change_request_id)
+    if not GateRequest.objects.filter(change_request=request, has_claimed=True).exists():
+        unassign_run(request)
 
 
 def keep(request: GateRequest, standing: Match, text: str) -> None:
@@ -41,7 +101,7 @@ def keep(request: GateRequest, standing: Match, text: str) -> None:
     if standing.yes:
         record(GateEvent.OPENED, subject=subject, by=the_portal(), **facts)
         return
-    why = standing.text
+    why = standing.logged or standing.text
     record(GateEvent.REFUSED, subject=subject, by=the_portal(), outcome="denied", why=why, **facts)
 
 

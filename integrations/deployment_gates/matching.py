@@ -1,19 +1,14 @@
 """To which change request a question belongs. It is never guessed: two that fit are none."""
 
 from dataclasses import dataclass
-from typing import Final
 
 from django.db.models import QuerySet
 
+from integrations.deployment_gates.commits import describe_commit_mismatch
 from integrations.deployment_gates.models import GateRequest
 from releases.models import ChangeRequest
 from releases.rows import held_up_by, in_words
-from releases.states import FINAL, ChangeRequestState
-
-MAY_RUN: Final = frozenset(
-    {ChangeRequestState.QUEUED, ChangeRequestState.DEPLOYING, ChangeRequestState.VERIFYING}
-)
-"""Approved, and nothing holds its start: a freeze holds the CI's job as it holds ours."""
+from releases.states import BEGUN, FINAL, GRANTED, ChangeRequestState
 
 
 @dataclass(frozen=True)
@@ -24,15 +19,19 @@ class Match:
         request: the change request that it belongs to, if exactly one fits.
         yes: the answer; None while there is none.
         text: for whoever waits at the CI system.
+        needs_clearance: the request is approved and fits the run; the clearance check decides.
+        logged: for the audit log, if ``text`` may quote what a user wrote.
     """
 
     text: str
     request: ChangeRequest | None = None
     yes: bool | None = None
+    needs_clearance: bool = False
+    logged: str = ""
 
 
 def standing_of(question: GateRequest) -> Match:
-    """Return the answer, or what it waits for."""
+    """Find the change request. This reads stored state only, so it never clears a deployment."""
     if question.needless:
         return Match(question.needless, yes=True)
     if question.environment is None:
@@ -81,17 +80,17 @@ def _nothing_fits(question: GateRequest) -> str:
 
 def _of(question: GateRequest, request: ChangeRequest) -> Match:
     state = ChangeRequestState(request.state)
-    other = _other_run(question, request)
-    if other:
+    if mismatch := describe_commit_mismatch(question, request):
+        return Match(mismatch, request, yes=False)
+    if _other_run(question, request):
         text = f"{request.label} has let another run through. Ask for a new one."
         return Match(text, request, yes=False)
-    if state in MAY_RUN:
-        return Match(f"{request.label} is approved and may begin.", request, yes=True)
+    if state in (*GRANTED, *BEGUN) or (question.has_claimed and request.deployed_at):
+        return Match(f"{request.label} is approved.", request, needs_clearance=True)
     if state in FINAL:
         text = f"{request.label} is {state.label.lower()}. Ask for a new change request."
         return Match(text, request, yes=False)
-    reasons = " ".join(str(reason) for reason in request.held_by)
-    waits = held_up_by(request) or reasons or f"It is {state.label.lower()}."
+    waits = held_up_by(request) or f"It is {state.label.lower()}."
     return Match(f"{request.label}: {waits}", request)
 
 

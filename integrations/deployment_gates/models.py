@@ -91,6 +91,8 @@ class GateRequest(models.Model):
         run: what several questions have in common that one change request may answer: one pipeline run.
         environment: ours; the one that the system names in its own words is ``named``.
         commit: that is to be deployed.
+        repository: URL of the repository that the commit belongs to, if known.
+        asked_by: the account that called the API; empty if the CI system itself asked.
         asked_for: the change request that the pipeline itself named.
         answer: where and how it is answered, as the system's folder keeps it; no secrets.
         lent: what answers this question alone, sealed (``lent.py``); gone as soon as it is answered or over.
@@ -107,6 +109,10 @@ class GateRequest(models.Model):
     named = models.CharField(max_length=255)
     environment = models.ForeignKey(Environment, models.PROTECT, null=True, related_name="+")
     commit = models.CharField(max_length=64, blank=True)
+    repository = models.CharField(max_length=500, blank=True, default="", db_default="")
+    asked_by = models.ForeignKey(
+        settings.AUTH_USER_MODEL, models.PROTECT, null=True, related_name="+", db_index=False
+    )
     asked_for = models.BigIntegerField(null=True)
     link = models.CharField(max_length=LONGEST_URL, blank=True)
     answer = models.JSONField(default=dict)

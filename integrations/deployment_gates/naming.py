@@ -5,6 +5,7 @@ from typing import Any, Final
 
 _NAME: Final = re.compile(r"(?:CR-)?([0-9]{1,18})", re.IGNORECASE)
 _FIRST: Final = re.compile(r"\s*CR-([0-9]{1,18})\b")
+_REPOSITORY: Final = re.compile(r"(.+?)(?:/-/|/commits?/[0-9a-f]{40})")
 _COMMIT: Final = re.compile(r"/([0-9a-f]{40}|[0-9a-f]{64})(?![^/?#])")
 
 
@@ -23,6 +24,12 @@ def named_first(message: Any) -> int | None:
     """
     found = _FIRST.match(message) if isinstance(message, str) else None
     return int(found[1]) if found else None
+
+
+def repository_in(url: Any) -> str:
+    """Return the repository of a commit's or GitLab job's page; empty for any other URL."""
+    match = _REPOSITORY.match(url) if isinstance(url, str) else None
+    return match[1] if match else ""
 
 
 def commit_in(address: Any) -> str:

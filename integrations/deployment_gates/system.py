@@ -23,6 +23,7 @@ class Question:
     environment: str
     run: str = ""
     commit: str = ""
+    repository: str = ""
     change_request: int | None = None
     link: str = ""
     answer: Mapping[str, Any] = field(default_factory=dict)
@@ -105,6 +106,7 @@ class System(ABC):
 
         Raises:
             Gone: nothing waits there any more, and nothing was let through.
-            NotDone: it does not take it.
+            Refused: the system rejected the call, and the job still waits.
+            Away: the outcome is unknown.
         """
         raise NotImplementedError

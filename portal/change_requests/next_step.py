@@ -6,6 +6,7 @@ from typing import Final
 from urllib.parse import urlencode
 
 from django.urls import reverse
+from django.utils import timezone
 
 from catalog.models import Environment
 from catalog.permissions import Permission
@@ -14,6 +15,7 @@ from deployments.models import DeploymentState
 from portal.change_requests.decision import may_attest
 from portal.change_requests.holding import Hold, holds_of
 from portal.change_requests.story import Story
+from releases.clearance.turn import find_blocker
 from releases.dry_run import DryRunResult
 from releases.models import ChangeKind
 from releases.rows import address_of, waits_for
@@ -92,6 +94,14 @@ def _scheduled(story: Story) -> NextStep:
 
 def _queued(story: Story) -> NextStep:
     where = story.change_request.environment.name
+    if blocker := find_blocker(story.change_request, at=timezone.now()):
+        return NextStep(
+            tone="active",
+            title=f"Queued behind CR-{blocker}",
+            text=f"{where} takes one deployment at a time. Rollbacks and emergency changes go first.",
+            action_url=address_of(blocker),
+            action_label=f"View CR-{blocker}",
+        )
     return NextStep(
         tone="active",
         title="Everybody has signed",
@@ -130,8 +140,23 @@ def _asked(story: Story) -> NextStep | None:
     )
 
 
+def _restricted_or_in_pipeline(story: Story) -> NextStep | None:
+    request, can_attest = story.change_request, may_attest(story)
+    if request.held_by:
+        return NextStep(tone="bad", title="Do not deploy now", sentences=request.held_by)
+    if request.run_cleared_at is None:
+        return None
+    return NextStep(
+        tone="active",
+        title="A pipeline run is deploying it",
+        text="The run passed the CI gate and has not reported its result yet.",
+        action_url="#attest-title" if can_attest else "",
+        action_label="Report the result" if can_attest else "",
+    )
+
+
 def _carried_out(story: Story) -> NextStep:
-    if first := _barred(story) or _asked(story):
+    if first := _barred(story) or _asked(story) or _restricted_or_in_pipeline(story):
         return first
     deployment = story.deployment
     if may_attest(story):

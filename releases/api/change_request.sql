@@ -104,6 +104,7 @@ SELECT json_build_object(
         'sentence', cr.dry_run -> 'sentence',
         'at', nullif(cr.dry_run ->> 'at', '')
     ) END,
+    'blocked_by', CASE WHEN cr.state = 'queued' THEN {blocker} END,
     -- What is approved and may begin is in the queue.
     'may_begin', json_build_object(
         'now', cr.state = 'queued',

@@ -308,6 +308,9 @@ class ChangeRequestSerializer(serializers.Serializer[Any]):
         allow_null=True,
         help_text="Null where the target cannot be asked, as one that is reached by hand.",
     )
+    blocked_by = serializers.IntegerField(
+        allow_null=True, help_text="While it is queued: the change request that goes first."
+    )
     may_begin = MayBeginSerializer()
     overrides = OverrideReadSerializer(many=True)
     deployment = DeploymentReadSerializer(allow_null=True)
@@ -343,5 +346,12 @@ class VerdictSerializer(serializers.Serializer[Any]):
         ["pending", "blocked", "approved", "rejected", "deployed", "failed"]
     )
     done = serializers.BooleanField()
+    may_deploy = serializers.BooleanField(
+        help_text="Whether the environment's `gate/` would clear a run now. Informational: only "
+        "`gate/` uses up the approval."
+    )
+    blocked_by = serializers.IntegerField(
+        allow_null=True, help_text="While it is queued: the change request that goes first."
+    )
     reasons = serializers.ListField(child=serializers.CharField())
     state = serializers.ChoiceField(ChangeRequestState.choices)

@@ -1,5 +1,6 @@
 """Change requests and their verdicts, each by one hand-written statement: they are read all the time."""
 
+from datetime import datetime
 from functools import cache
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -9,6 +10,7 @@ from django.db.models import DateTimeField
 from catalog.errors import NotFound
 from catalog.models import User
 from catalog.statement import rows_of
+from releases.clearance.turn import BLOCKER
 from releases.models import ChangeRequest
 from releases.seen import IN_VISIBLE_PROJECT, parameters_of
 
@@ -45,7 +47,9 @@ SELECT cr.state, cr.blocking, cr.rules, cr.held_by,
     CASE WHEN cr.state IN ('failed', 'errored', 'deploying', 'verifying') THEN (
         SELECT d.reason FROM deployments_deployment d
         WHERE d.change_request_id = cr.number ORDER BY d.id DESC LIMIT 1
-    ) END
+    ) END,
+    CASE WHEN cr.state IN ('queued', 'deploying') THEN cr.check_again_at END,
+    CASE WHEN cr.state = 'queued' THEN {BLOCKER} END
 FROM releases_changerequest cr
 WHERE cr.number = %(number)s AND {IN_VISIBLE_PROJECT}
 """  # noqa: S608 -- composed of constants
@@ -60,6 +64,8 @@ class Standing(NamedTuple):
     held_by: Any
     rejection: list[str] | None
     deployment_reason: str | None
+    check_again_at: datetime | None = None
+    blocked_by: int | None = None
 
 
 def document_of(number: int, *, caller: User) -> str:
@@ -85,6 +91,7 @@ def _document(asked: tuple[str, ...]) -> str:
     """Return the statement that shows, among the rest, what the requester filled in."""
     return _DOCUMENT.format(
         visible=IN_VISIBLE_PROJECT,
+        blocker=BLOCKER,
         asked=", ".join(f"'{name}', {_column(name)}" for name in asked),
         **{name: _IN_UTC.format(column) for name, column in _TIMES.items()},
     )

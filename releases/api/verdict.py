@@ -9,9 +9,11 @@ from typing import Any, Final
 
 import orjson
 from django.conf import settings
+from django.utils import timezone
 
 from catalog.models import User
 from releases.api.polled import Standing, standing_of
+from releases.clearance.turn import describe_blocker
 from releases.states import FINAL, ChangeRequestState
 
 LONGEST_WAIT: Final = 25.0
@@ -56,6 +58,8 @@ class Verdict:
             {
                 "decision": DECISIONS[state],
                 "done": self.done,
+                "may_deploy": _may_deploy(standing),
+                "blocked_by": standing.blocked_by,
                 "reasons": list(_reasons(state, standing)),
                 "state": standing.state,
             }
@@ -109,14 +113,30 @@ def target_answered(number: int, *, caller: User) -> bool:
     return standing_of(number, caller=caller).state != _S.CHECKING
 
 
+def _may_deploy(standing: Standing) -> bool:
+    """Return the stored clearance, if it is still current.
+
+    A write that can affect the request makes ``check_again_at`` due in the same transaction, and the next
+    freeze never starts before it. So this turns false without waiting for a worker.
+    """
+    return (
+        standing.check_again_at is not None
+        and standing.check_again_at > timezone.now()
+        and standing.blocked_by is None
+        and not _loaded(standing.held_by)
+    )
+
+
 def _reasons(state: ChangeRequestState, standing: Standing) -> Iterator[str]:
     match state:
         case _S.BLOCKED:
             yield from _loaded(standing.blocking)
         case _S.AWAITING_APPROVAL:
             yield from _missing(_loaded(standing.rules))
-        case _S.SCHEDULED:
+        case _S.SCHEDULED | _S.DEPLOYING if _loaded(standing.held_by):
             yield from _loaded(standing.held_by)
+        case _S.QUEUED if standing.blocked_by:
+            yield describe_blocker(standing.blocked_by)
         case _S.REJECTED if standing.rejection:
             name, comment = standing.rejection
             yield f"{name} rejected it: {comment}"

@@ -1,6 +1,6 @@
 """Change requests: "put this release on that environment", and what people sign."""
 
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 from django.conf import settings
 from django.contrib.postgres.fields import ArrayField
@@ -28,6 +28,13 @@ class ChangeKind(models.TextChoices):
     EMERGENCY = "emergency", "Emergency change"
 
 
+QUEUE_RANK: Final = "({kind} = 'promotion')"
+"""Queue order, as SQL: rollbacks and emergencies (false) before promotions (true), then by number."""
+
+AWAITS_DEPLOYER: Final = models.Q(state=ChangeRequestState.DEPLOYING, check_again_at__isnull=False)
+"""Started on a manual target, approval not yet used by a run; see ``releases.clearance.tracking``."""
+
+
 class ChangeRequestQuerySet(models.QuerySet["ChangeRequest"]):
     """Reads of change requests."""
 
@@ -48,8 +55,13 @@ class ChangeRequestQuerySet(models.QuerySet["ChangeRequest"]):
         )
 
     def waiting_for_carry_out(self) -> "ChangeRequestQuerySet":
-        """Return the queue of the environments: whoever asked first goes first."""
-        return self.filter(state=ChangeRequestState.QUEUED).order_by("number")
+        """Return the queue of the environments: rollbacks and emergencies first, then the oldest."""
+        rank = models.Func(
+            "kind",
+            template=QUEUE_RANK.format(kind="%(expressions)s"),
+            output_field=models.BooleanField(),
+        )
+        return self.filter(state=ChangeRequestState.QUEUED).order_by(rank, "number")
 
     def arrived_since(self, failed: "ChangeRequest") -> "ChangeRequestQuerySet":
         """Return what was put there after another one had failed."""
@@ -142,6 +154,17 @@ class ChangeRequest(models.Model):
     dry_run_due_at = models.DateTimeField(null=True, blank=True)
     """When to ask it, or to ask it again."""
     deployed_at = models.DateTimeField(null=True, blank=True)
+    run_cleared_at = models.DateTimeField(null=True, blank=True)
+    """When a CI gate last cleared a job of the pipeline run that deploys it to a manual target."""
+    run_account = models.ForeignKey(
+        settings.AUTH_USER_MODEL,
+        models.PROTECT,
+        null=True,
+        blank=True,
+        related_name="+",
+        db_index=False,
+    )
+    """The account of that run, if it called the gate itself. It may report the result."""
     takes_back = models.OneToOneField(
         "self", models.PROTECT, null=True, blank=True, related_name="taken_back_by"
     )

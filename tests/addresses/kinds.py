@@ -64,6 +64,7 @@ api/v1/change-requests/<api_number:number>/override/
 api/v1/change-requests/<api_number:number>/reject/
 api/v1/change-requests/<api_number:number>/review/
 api/v1/change-requests/<api_number:number>/verdict/
+api/v1/change-requests/<api_number:number>/clearance/
 api/v1/change-requests/<api_number:number>/waivers/
 api/v1/change-requests/<api_number:number>/withdraw/
 api/v1/change-windows/<int:pk>/
@@ -97,6 +98,7 @@ api/v1/projects/<slug:slug>/environments/
 api/v1/projects/<slug:slug>/environments/<slug:name>/
 api/v1/projects/<slug:slug>/environments/<slug:name>/at/
 api/v1/projects/<slug:slug>/environments/<slug:name>/gate/
+api/v1/projects/<slug:slug>/environments/<slug:name>/gate/result/
 api/v1/projects/<slug:slug>/environments/<slug:name>/lineage/
 api/v1/projects/<slug:slug>/environments/<slug:name>/lock/
 api/v1/projects/<slug:slug>/environments/<slug:name>/metrics/<path:artifact>/

@@ -238,6 +238,11 @@ IN_PROJECT = {
         "projects/payments/environments/staging/gate/",
         {"run": "7", "commit": "a" * 40},
     ),
+    "gates_report_result": (
+        "POST",
+        "projects/payments/environments/staging/gate/result/",
+        {"run": "7", "result": "succeeded"},
+    ),
     "trusted_signers_add": (
         "POST",
         "projects/payments/trusted-signers/",

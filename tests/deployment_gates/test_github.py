@@ -13,6 +13,7 @@ from audit.models import Event
 from integrations.deployment_gates.actions.connect import connect
 from integrations.deployment_gates.answering import serve
 from integrations.deployment_gates.models import GateConnection, GateRequest
+from tests import factories
 from tests.support.callers import client_of
 
 COMMIT = "9f31" * 10
@@ -172,3 +173,44 @@ def test_the_page_connects_shows_and_disconnects(world, key, forge):
     assert 'href="https://github.com/o/r/actions/runs/5001"' in page
     client.post(f"{there}{gate.pk}/disconnect/")
     assert "No system yet" in client.get(there).content.decode()
+
+
+def test_cancelled_run_does_not_use_up_the_approval(world, gate, forge):
+    request = world.signed(world.request(world.release(world.version(commit=COMMIT))))
+    callback = "/repos/o/r/actions/runs/{}/deployment_protection_rule"
+    forge.answers["POST /app/installations/9/access_tokens"] = (201, {"token": "ghs_1"})
+    forge.answers[f"POST {callback.format(5001)}"] = (422, {"message": "No pending deployment"})
+    forge.answers[f"POST {callback.format(5002)}"] = (204, None)
+    send(gate, question(forge))
+    serve(gate.pk)
+    request.refresh_from_db()
+    assert (GateRequest.objects.get().state, request.run_cleared_at) == ("expired", None)
+    assert not Event.objects.filter(type="deployment_gates.opened").exists()
+
+    second = {"deployment_callback_url": forge.url + callback.format(5002)}
+    send(gate, question(forge, deployment={"id": 2, "sha": COMMIT}, **second))
+    serve(gate.pk)
+    assert forge.said(f"POST {callback.format(5002)}")[-1]["state"] == "approved"
+
+    ci = client_of(factories.service_account(world.project).user)
+    url = "/api/v1/projects/payments/environments/staging/gate/result/"
+    assert ci.post(url, {"run": "5001", "result": "succeeded"}).status_code == 403
+    assert ci.post(url, {"run": "5002", "result": "succeeded"}).json()["state"] == "succeeded"
+
+
+@pytest.mark.parametrize(
+    ("built_from", "state"),
+    [("git@github.com:O/r.git", "rejected"), ("https://github.com/o/application", "approved")],
+)
+def test_named_request_compares_commits_within_its_own_repository(
+    world, gate, forge, built_from, state
+):
+    version = world.version(commit="b" * 40, repository=built_from)
+    request = world.signed(world.request(world.release(version)))
+    there = "POST /repos/o/r/actions/runs/5001/deployment_protection_rule"
+    forge.answers["POST /app/installations/9/access_tokens"] = (201, {"token": "ghs_1"})
+    forge.answers[there] = (204, None)
+    deployment = {"id": 2, "sha": COMMIT, "payload": {"gatehouse": request.label}}
+    send(gate, question(forge, deployment=deployment))
+    serve(gate.pk)
+    assert forge.said(there)[-1]["state"] == state

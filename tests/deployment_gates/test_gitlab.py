@@ -2,6 +2,7 @@
 
 import pytest
 
+from audit.models import Event
 from integrations.deployment_gates.actions.connect import connect
 from integrations.deployment_gates.answering import serve
 from integrations.deployment_gates.errand import ERRAND
@@ -72,3 +73,51 @@ def test_a_list_of_blocked_deployments_is_read_whole_however_long(world, gate, f
     serve(gate.pk)
     gate.refresh_from_db()
     assert (gate.trouble, GateRequest.objects.count()) == ("", 50)
+
+
+APPROVAL = f"POST {PROJECT}/deployments/42/approval"
+PLAY = f"POST {PROJECT}/jobs/664/play"
+
+
+def test_branch_name_does_not_select_a_change_request(world, gate, forge):
+    request = world.signed(world.request(world.release(world.version(commit="a" * 40))))
+    _, (blocked,) = forge.answers[f"GET {PROJECT}/deployments"]
+    blocked["ref"] = f"fix/{request.label}-followup"
+    serve(gate.pk)
+    assert (forge.said(APPROVAL), forge.said(PLAY)) == ([], [])
+
+
+def test_bot_without_permission_is_reported_and_retried(world, gate, forge):
+    world.signed(world.request(world.release(world.version(commit=COMMIT))))
+    message = "You don't have permission to approve this deployment."
+    forge.answers[APPROVAL] = (400, {"message": message})
+    serve(gate.pk)
+    gate.refresh_from_db()
+    question = GateRequest.objects.get()
+    assert (question.state, question.has_claimed) == ("waiting", False)
+    assert message in gate.trouble and "may approve deployments to staging" in gate.trouble
+    assert not Event.objects.filter(type="deployment_gates.opened").exists()
+
+    forge.answers[APPROVAL] = (201, {})
+    serve(gate.pk)
+    gate.refresh_from_db()
+    assert (GateRequest.objects.get().state, gate.trouble) == ("approved", "")
+    assert forge.said(PLAY) == [{}]
+
+
+def test_cancelled_deployment_frees_the_approval(world, gate, forge):
+    world.signed(world.request(world.release(world.version(commit=COMMIT))))
+    forge.answers[APPROVAL] = (400, {"message": "This deployment is not waiting for approvals."})
+    serve(gate.pk)
+    question = GateRequest.objects.get()
+    assert (question.state, question.has_claimed) == ("expired", False)
+
+
+def test_retry_after_failed_play_does_not_approve_twice(world, gate, forge):
+    world.signed(world.request(world.release(world.version(commit=COMMIT))))
+    forge.answers[PLAY] = (503, {})
+    serve(gate.pk)
+    forge.answers[PLAY] = (200, {})
+    serve(gate.pk)
+    assert (len(forge.said(APPROVAL)), len(forge.said(PLAY))) == (1, 2)
+    assert GateRequest.objects.get().state == "approved"

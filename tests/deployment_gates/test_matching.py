@@ -40,8 +40,8 @@ def test_two_that_fit_are_none(world, ci):
     answer = asked(world, ci)
     assert answer.decision == "pending"
     assert one.label in answer.summary and two.label in answer.summary
-    named = asked(world, ci, run="2", change_request=two.label)
-    assert (named.decision, named.change_request) == ("approved", two.number)
+    named = asked(world, ci, run="2", change_request=one.label)
+    assert (named.decision, named.change_request) == ("approved", one.number)
 
 
 def test_nothing_that_fits_says_what_to_do(world, ci):

@@ -3,6 +3,7 @@
 from django.db import transaction
 from django.utils import timezone
 
+from catalog.models import User
 from integrations.deployment_gates.lent import sealed
 from integrations.deployment_gates.models import GateConnection, GateRequest
 from integrations.deployment_gates.registry import known_systems
@@ -10,7 +11,9 @@ from integrations.deployment_gates.system import Question
 
 
 @transaction.atomic(durable=True)
-def take_question(connection: GateConnection, question: Question) -> GateRequest:
+def take_question(
+    connection: GateConnection, question: Question, *, by: User | None = None
+) -> GateRequest:
     """Keep it until it is answered; asked again, it is the same one.
 
     A question changes nothing that is decided here, so it leaves no event; the answer does.
@@ -26,6 +29,8 @@ def take_question(connection: GateConnection, question: Question) -> GateRequest
             "named": question.environment[:255],
             "environment": here.first(),
             "commit": question.commit,
+            "repository": question.repository[:500],
+            "asked_by": by,
             "asked_for": question.change_request,
             # People follow it: what leads to no page is left out.
             "link": question.link if question.link.startswith(("https://", "http://")) else "",

@@ -5,7 +5,8 @@ from typing import Any
 from django.conf import settings
 from rest_framework import serializers
 
-from catalog.api.strict import Choice, StrictSerializer, Text
+from catalog.api.strict import LARGEST_ID, Choice, StrictSerializer, Text
+from deployments.api.deployments import AttestationSerializer
 from integrations.deployment_gates.models import GateConnection, GateState
 from integrations.deployment_gates.registry import known_systems
 
@@ -80,6 +81,12 @@ class GateQuestionSerializer(StrictSerializer):
     run = Text(max_length=120, help_text="What your system calls this run.")
     job = Text(max_length=60, required=False)
     commit = Text(max_length=64, required=False)
+    repository = Text(
+        max_length=500,
+        required=False,
+        help_text="URL of the commit's repository. A commit is only compared with the named change "
+        "request if the release was built from that repository, or if this is omitted.",
+    )
     change_request = Text(max_length=24, required=False, help_text="If the pipeline knows it.")
     callback = Text(
         max_length=300,
@@ -90,6 +97,28 @@ class GateQuestionSerializer(StrictSerializer):
         [(name, each.title) for name, each in known_systems().items() if each.jobs_ask],
         required=False,
         help_text="Whose `job` waits, if Gatehouse is to let it go on there.",
+    )
+
+
+class GatePollSerializer(StrictSerializer):
+    """The query of the URL in `Location`."""
+
+    request = serializers.IntegerField(min_value=1, max_value=LARGEST_ID)
+
+
+class RunResultSerializer(AttestationSerializer):
+    """How a run's deployment ended. A failure needs a comment."""
+
+    run = Text(max_length=200, help_text="As sent to `gate/`, or the CI system's id of the run.")
+
+
+class ClearanceSerializer(serializers.Serializer[Any]):
+    """Whether a change request may be deployed at this moment."""
+
+    may_deploy = serializers.BooleanField(source="granted")
+    reasons = serializers.ListField(child=serializers.CharField(), help_text="Why not.")
+    blocked_by = serializers.IntegerField(
+        allow_null=True, help_text="The change request that goes first."
     )
 
 

@@ -4,11 +4,14 @@ from django.urls import URLPattern, URLResolver, path
 
 from integrations.deployment_gates.api.views import (
     AskView,
+    ClearanceView,
     GateCallView,
     GateRequestsView,
     GatesView,
     GateView,
+    RunResultView,
 )
+from releases.api.urls import CHANGE_REQUEST
 
 PROJECT = "projects/<slug:slug>/"
 
@@ -16,6 +19,8 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path(f"{PROJECT}gates/", GatesView.as_view()),
     path(f"{PROJECT}gate-requests/", GateRequestsView.as_view()),
     path(f"{PROJECT}environments/<slug:name>/gate/", AskView.as_view()),
+    path(f"{PROJECT}environments/<slug:name>/gate/result/", RunResultView.as_view()),
+    path(f"{CHANGE_REQUEST}clearance/", ClearanceView.as_view()),
     path("gates/<int:pk>/", GateView.as_view()),
     path("gate-calls/<uuid:key>/", GateCallView.as_view()),
 ]

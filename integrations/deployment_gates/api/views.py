@@ -8,22 +8,31 @@ from rest_framework.permissions import AllowAny
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint
+from catalog.api.describe import call, query
+from catalog.api.endpoint import Endpoint, one
+from catalog.errors import NotPermitted
+from catalog.models import ApiToken
 from catalog.models import TokenScope as Scope
-from integrations.deployment_gates.actions.ask import ask
+from deployments.api.deployments import DeploymentSummarySerializer
+from integrations.deployment_gates.actions.ask import ask, ask_again
 from integrations.deployment_gates.actions.connect import connect
 from integrations.deployment_gates.actions.disconnect import disconnect
+from integrations.deployment_gates.actions.report_result import report_result
 from integrations.deployment_gates.actions.take_call import take_call
 from integrations.deployment_gates.api.shapes import (
+    ClearanceSerializer,
     ConnectedGateSerializer,
     GateAnswerSerializer,
+    GatePollSerializer,
     GateQuestionSerializer,
     GateRequestSerializer,
     NewGateSerializer,
+    RunResultSerializer,
 )
 from integrations.deployment_gates.errors import CallRefused
 from integrations.deployment_gates.models import GateConnection, GateRequest
+from releases.clearance import check_clearance
+from releases.models import ChangeRequest
 
 LARGEST: Final = 1024 * 1024
 
@@ -112,11 +121,67 @@ class AskView(Endpoint):
     def post(self, request: Request, slug: str, name: str) -> Response:
         """Ask again while the decision is ``pending``. One approval serves one run."""
         environment = self.environment(slug, name)
-        return Response(
-            GateAnswerSerializer(
-                ask(environment, **self.body(GateQuestionSerializer), by=self.caller)
-            ).data
-        )
+        answer = ask(environment, **self.body(GateQuestionSerializer), by=self.caller)
+        location = request.build_absolute_uri(f"{request.path}?request={answer.gate_request}")
+        return Response(GateAnswerSerializer(answer).data, headers={"Location": location})
+
+    @call(
+        "gates",
+        "Repeat a gate request",
+        name="gates_ask_again",
+        answer=GateAnswerSerializer,
+        parameters=[query("request", int, "From the `Location` header of the POST.")],
+        scope=Scope.CHANGES,
+    )
+    def get(self, request: Request, slug: str, name: str) -> Response:
+        """For systems that poll with GET, such as Spinnaker. Like the POST, it can use up the approval."""
+        environment = self.environment(slug, name)
+        # A GET is otherwise open to read-only tokens, and to browser sessions without a CSRF check.
+        if not isinstance(request.auth, ApiToken) or Scope.CHANGES not in request.auth.scopes:
+            raise NotPermitted(
+                "This call can use up an approval, so it needs a token with the scope 'changes'.",
+                extra={"required_scope": str(Scope.CHANGES)},
+            )
+        params = GatePollSerializer(data=request.query_params.dict())
+        params.is_valid(raise_exception=True)
+        answer = ask_again(environment, params.validated_data["request"], by=self.caller)
+        return Response(GateAnswerSerializer(answer).data, headers={"Cache-Control": "no-store"})
+
+
+class RunResultView(Endpoint):
+    """``projects/{slug}/environments/{name}/gate/result/``."""
+
+    required_scope = Scope.CHANGES
+
+    @call(
+        "gates",
+        "Report how a run's deployment ended",
+        name="gates_report_result",
+        body=RunResultSerializer,
+        answer=DeploymentSummarySerializer,
+        scope=Scope.CHANGES,
+    )
+    def post(self, request: Request, slug: str, name: str) -> Response:
+        """For the run that used the approval, in an environment with a manual target."""
+        environment = self.environment(slug, name)
+        deployment = report_result(environment, **self.body(RunResultSerializer), by=self.caller)
+        return Response(DeploymentSummarySerializer(deployment).data)
+
+
+class ClearanceView(Endpoint):
+    """``change-requests/{number}/clearance/``."""
+
+    @call(
+        "change requests",
+        "Check whether a change may be deployed now",
+        name="change_requests_clearance",
+        answer=ClearanceSerializer,
+    )
+    def get(self, request: Request, number: int) -> Response:
+        """Evaluated at this moment. Unlike `gate/`, it does not use up the approval."""
+        rows = ChangeRequest.objects.visible_to(self.caller).filter(pk=number)
+        change_request = one(rows, f"no change request CR-{number}")
+        return Response(ClearanceSerializer(check_clearance(change_request)).data)
 
 
 class GateCallSerializer(serializers.Serializer[Any]):

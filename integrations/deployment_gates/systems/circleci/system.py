@@ -9,7 +9,7 @@ from datetime import timedelta
 from typing import Any, Final
 from urllib.parse import quote
 
-from integrations.calling import Away, Gone, Refused, call, document, secret_named
+from integrations.calling import Away, Gone, call, document, secret_named
 from integrations.deployment_gates.models import GateConnection, GateRequest
 from integrations.deployment_gates.system import System
 
@@ -34,18 +34,19 @@ class CircleCI(System):
         """Approve or cancel the job that holds the workflow."""
         workflow = f"workflow/{quote(request.run, safe='')}"
         job = self._waiting_job(connection, workflow, request.answer["job"])
+        if job is None:
+            return  # a user approved it at CircleCI; the run goes on and has used the approval
         if yes:
             self._call(connection, "POST", f"{workflow}/approve/{job}")
         else:
             self._call(connection, "POST", f"jobs/{job}/cancel")
 
-    def _waiting_job(self, connection: GateConnection, workflow: str, name: str) -> str:
-        """Return the id of the job that waits.
+    def _waiting_job(self, connection: GateConnection, workflow: str, name: str) -> str | None:
+        """Return the id of the job that waits; None if it is approved already.
 
         Raises:
             Away: the workflow has not come that far.
             Gone: it never will.
-            Refused: somebody was quicker.
         """
         jobs = self._call(connection, "GET", f"{workflow}/job")["items"]
         found = next((job for job in jobs if job["name"] == name), None)
@@ -54,7 +55,7 @@ class CircleCI(System):
         if found["status"] == "on_hold":
             return str(found.get("approval_request_id") or found["id"])
         if found["status"] == "success":
-            raise Refused(f"Somebody else has approved {name} at CircleCI.")
+            return None
         state = self._call(connection, "GET", workflow)["status"]
         if state not in _GOES_ON:
             raise Gone(f"The workflow has ended before {name}: it is {state}.")

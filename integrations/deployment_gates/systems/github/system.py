@@ -13,7 +13,7 @@ import jwt
 import orjson
 
 from audit.parts import part_of
-from integrations.calling import Away, Refused, call, document, secret_named
+from integrations.calling import Away, Gone, call, document, secret_named
 from integrations.deployment_gates.calls import check_address, check_signature, signature_of
 from integrations.deployment_gates.models import GateConnection, GateRequest
 from integrations.deployment_gates.naming import number_in
@@ -21,6 +21,8 @@ from integrations.deployment_gates.system import Question, System
 from integrations.notifications.message import shortened
 
 _LONGEST: Final = 1000
+_NOTHING_PENDING: Final = (404, 410, 422)
+"""The run was deleted or cancelled, or a user has decided already."""
 _API: Final = {"accept": "application/vnd.github+json", "x-github-api-version": "2022-11-28"}
 
 
@@ -56,6 +58,7 @@ class GitHub(System):
             environment=str(asked.get("environment", "")),
             run=run,
             commit=str(deployment.get("sha", "")),
+            repository=str(repository.get("html_url", "")),
             change_request=number_in(named),
             link=f"{repository.get('html_url', '')}/actions/runs/{run}",
             answer={
@@ -74,15 +77,23 @@ class GitHub(System):
     ) -> None:
         """Let it run or fail."""
         state = "approved" if yes else "rejected"
-        self._post(connection, request, {"state": state, "comment": shortened(text, _LONGEST)})
+        decision = {"state": state, "comment": shortened(text, _LONGEST)}
+        self._post(connection, request, decision, gone=_NOTHING_PENDING)
 
-    def _post(self, connection: GateConnection, request: GateRequest, said: dict[str, str]) -> None:
+    def _post(
+        self,
+        connection: GateConnection,
+        request: GateRequest,
+        said: dict[str, str],
+        gone: tuple[int, ...] = (410,),
+    ) -> None:
         token = _installation_token(connection, request)
         call(
             request.answer["url"],
             {"environment_name": request.named, **said},
             {**_API, "authorization": f"Bearer {token}"},
             final=(400, 404, 422),
+            gone=gone,
             hidden=[token],
         )
 
@@ -91,7 +102,7 @@ def _installation_token(connection: GateConnection, request: GateRequest) -> str
     """Return a token of an hour that may write deployments of this repository only."""
     installation, repository = request.answer["installation"], request.answer["repository"]
     if not isinstance(installation, int):
-        raise Refused("GitHub did not say by which installation of the App it asks.")
+        raise Gone("GitHub did not say by which installation of the App it asks.")
     answer = call(
         f"{connection.url}/app/installations/{installation}/access_tokens",
         {"repository_ids": [repository], "permissions": {"deployments": "write"}},

@@ -4,19 +4,20 @@ docs.gitlab.com, "Deployments API": blocked deployments are listed, approved or 
 ``POST …/deployments/:id/approval``. The job does not start by itself then, so it is played.
 """
 
-import re
 from collections.abc import Iterable
 from typing import Any, Final
 from urllib.parse import quote
 
 from audit.parts import part_of
-from integrations.calling import Away, Refused, call, document, secret_named
+from integrations.calling import Away, Gone, Refused, call, document, secret_named
 from integrations.deployment_gates.models import GateConnection, GateRequest
-from integrations.deployment_gates.naming import number_in
+from integrations.deployment_gates.naming import repository_in
 from integrations.deployment_gates.system import Question, System
 from integrations.notifications.message import shortened
 
-_LONGEST: Final = 1000
+_LONGEST: Final = 255
+_NOT_WAITING: Final = "not waiting for approvals"
+"""Every error of ``Deployments::ApprovalService`` is a 400; only this one means that the job is gone."""
 _MOST: Final = 50
 
 
@@ -39,11 +40,8 @@ class GitLab(System):
     ) -> None:
         """Approve it and start its job, or reject it."""
         project = self._project(connection)
-        status = "approved" if yes else "rejected"
-        body = {"status": status, "comment": shortened(text, _LONGEST)}
-        self._call(
-            connection, "POST", f"{project}/deployments/{request.external_id}/approval", body
-        )
+        if not (yes and request.answer.get("approved")):
+            self._submit_decision(connection, request, yes=yes, text=text)
         job = request.answer.get("job")
         if yes and job:
             try:
@@ -51,16 +49,30 @@ class GitLab(System):
             except Refused:
                 return  # it runs already
 
+    def _submit_decision(
+        self, connection: GateConnection, request: GateRequest, *, yes: bool, text: str
+    ) -> None:
+        url = f"{self._project(connection)}/deployments/{request.external_id}/approval"
+        body = {"status": "approved" if yes else "rejected", "comment": shortened(text, _LONGEST)}
+        try:
+            self._call(connection, "POST", url, body)
+        except Refused as error:
+            if _NOT_WAITING in error.sentence:
+                raise Gone(error.sentence) from error
+            raise
+        # GitLab rejects a second approval, so a retry must only start the job.
+        request.answer["approved"] = yes
+        request.save(update_fields=["answer"])
+
     def _question(self, deployment: dict[str, Any]) -> Question:
         job = part_of(deployment, "deployable")
         pipeline = part_of(job, "pipeline")
-        name = re.search(r"\bCR-[0-9]+\b", str(deployment.get("ref", "")))
         return Question(
             external_id=str(deployment.get("id")),
             environment=str(part_of(deployment, "environment").get("name", "")),
             run=str(pipeline.get("id", "")),
             commit=str(deployment.get("sha", "")),
-            change_request=number_in(name.group() if name else None),
+            repository=repository_in(job.get("web_url")),
             link=str(job.get("web_url", "")),
             answer={"job": job.get("id")},
         )

@@ -32,15 +32,13 @@ class Pipeline(System):
 
     def is_called(self, request: GateRequest) -> bool:
         """Return whether it named where."""
-        return bool(request.answer.get("path"))
+        return bool(request.answer.get("path") and request.connection.url)
 
     def answer(
         self, connection: GateConnection, request: GateRequest, *, yes: bool, text: str
     ) -> None:
-        """Call back, if that is wanted."""
-        path = request.answer.get("path")
-        if not path or not connection.url:
-            return
+        """Call back."""
+        path = request.answer["path"]
         token = secret_named(connection.credentials)
         body = {"decision": "approved" if yes else "rejected", "reasons": [text]}
         where = f"{connection.url}/{str(path).lstrip('/')}"

@@ -15,7 +15,7 @@ from integrations.calling import call
 from integrations.deployment_gates.calls import check_address, check_signature, signature_of
 from integrations.deployment_gates.lent import token_of
 from integrations.deployment_gates.models import GateConnection, GateRequest
-from integrations.deployment_gates.naming import commit_in, named_first
+from integrations.deployment_gates.naming import commit_in, named_first, repository_in
 from integrations.deployment_gates.system import Question, System
 from integrations.notifications.message import page, shortened
 from releases.rows import address_of
@@ -54,6 +54,7 @@ class Terraform(System):
             environment=connection.environment.name if connection.environment else "",
             run=str(asked["run_id"]),
             commit=commit_in(asked.get("vcs_commit_url")),
+            repository=repository_in(asked.get("vcs_commit_url")),
             change_request=named_first(asked.get("run_message")),
             link=str(asked.get("run_app_url") or ""),
             answer={"url": where},
@@ -63,15 +64,15 @@ class Terraform(System):
 
     def note(self, connection: GateConnection, request: GateRequest, text: str) -> None:
         """Say that it is still being decided."""
-        self._tell(request, "running", text, gone=_OVER)
+        self._tell(request, "running", text)
 
     def answer(
         self, connection: GateConnection, request: GateRequest, *, yes: bool, text: str
     ) -> None:
         """Let the run go on, or fail the task."""
-        self._tell(request, "passed" if yes else "failed", text, final=_OVER)
+        self._tell(request, "passed" if yes else "failed", text)
 
-    def _tell(self, request: GateRequest, status: str, text: str, **meaning: Any) -> None:
+    def _tell(self, request: GateRequest, status: str, text: str) -> None:
         token = token_of(request)
         said = {"status": status, "message": shortened(text, _LONGEST)}
         if request.change_request:
@@ -81,7 +82,7 @@ class Terraform(System):
             "content-type": "application/vnd.api+json",
         }
         body = {"data": {"type": "task-results", "attributes": said}}
-        call(request.answer["url"], body, headers, method="PATCH", hidden=[token], **meaning)
+        call(request.answer["url"], body, headers, method="PATCH", hidden=[token], gone=_OVER)
 
 
 def _needless(asked: Mapping[str, Any]) -> str:

@@ -1,0 +1,49 @@
+"""Check that a run deploys a commit of the change request that it names."""
+
+from typing import Final
+from urllib.parse import urlsplit
+
+from integrations.deployment_gates.models import GateRequest
+from releases.commits import home_of
+from releases.models import ChangeRequest
+
+MIN_ABBREVIATION: Final = 7
+
+
+def describe_commit_mismatch(question: GateRequest, request: ChangeRequest) -> str:
+    """Return why the run's commit does not belong to the request; empty if it does.
+
+    A run in a repository that built nothing in the release, such as a GitOps repository, has no commit to
+    compare. If either repository is unknown, the commits are compared.
+    """
+    if not question.commit:
+        return ""
+    repository = _normalize(question.repository)
+    sources = request.release.artifact_versions.exclude(commit="")
+    commits = {
+        commit
+        for commit, source in sources.values_list("commit", "repository")
+        if not repository or _normalize(source) in {"", repository}
+    }
+    if not commits or any(_is_same_commit(question.commit, commit) for commit in commits):
+        return ""
+    expected = ", ".join(sorted(commit[:12] for commit in commits))
+    hint = "" if repository else " If the run belongs to another repository, send `repository`."
+    return (
+        f"This run deploys commit {question.commit[:12]}, but {request.label} was built from {expected}. "
+        f"Submit a change request for this commit.{hint}"
+    )
+
+
+def _normalize(repository: str) -> str:
+    """Return host and path, which the HTTPS and SSH URLs of a repository share; empty if invalid."""
+    try:
+        url = urlsplit(home_of(repository).lower())
+    except ValueError:
+        return ""
+    return f"{url.hostname}{url.path}" if url.hostname else ""
+
+
+def _is_same_commit(first: str, second: str) -> bool:
+    short, long = sorted((first.lower(), second.lower()), key=len)
+    return short == long or (len(short) >= MIN_ABBREVIATION and long.startswith(short))

@@ -1,0 +1,81 @@
+"""The clearance check. Workers, CI gates and the CLI get "deploy now" from here and nowhere else."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from django.utils import timezone
+
+from releases.clearance.turn import describe_blocker, find_blocker
+from releases.evaluation import Evaluation, evaluate
+from releases.models import ChangeRequest
+from releases.rows import in_words
+from releases.states import BEGUN, FINAL, OPEN, ChangeRequestState
+
+
+@dataclass(frozen=True)
+class Clearance:
+    """The result of one check.
+
+    Attributes:
+        reasons: why the request may not be deployed now; empty if it may.
+        blocked_by: number of the change request that goes first in the environment.
+        is_final: waiting will not help; a new change request is needed.
+        evaluation: the policy evaluation behind the result, if one was needed.
+    """
+
+    reasons: tuple[str, ...]
+    blocked_by: int | None = None
+    is_final: bool = False
+    evaluation: Evaluation | None = None
+
+    @property
+    def granted(self) -> bool:
+        """Whether the request may be deployed now."""
+        return not self.reasons
+
+
+def check_clearance(change_request: ChangeRequest, *, is_retry: bool = False) -> Clearance:
+    """Evaluate gates, quarantine, approvals, calendar, lock, pin and queue position at this moment.
+
+    This only reads, and trusts no stored result. To act on it, lock the request first
+    (``deployments.actions.claim.lock_for_start``).
+
+    Args:
+        is_retry: the run that deployed this request is repeating a job. That is allowed while the
+            release is still the current one and nothing else restricts the environment.
+    """
+    state, label = ChangeRequestState(change_request.state), change_request.label
+    now = timezone.now()
+    if state in FINAL and not (is_retry and _is_current(change_request)):
+        ended = f"{label} is {state.label.lower()}. Submit a new change request."
+        return Clearance((ended,), is_final=True)
+    if state in OPEN and change_request.expires_at and change_request.expires_at <= now:
+        return Clearance((f"{label} has expired. Submit a new change request.",), is_final=True)
+
+    evaluation = evaluate(change_request, at=now)
+    reasons = [*evaluation.blocking, *evaluation.start.reasons]
+    if state in BEGUN and not evaluation.quorum.met:
+        lost = (
+            f"The approvals of {label} are no longer valid, and it cannot be approved again because its "
+            "deployment has started. Mark the deployment as failed and submit a new change request."
+        )
+        return Clearance((*reasons, lost), is_final=True, evaluation=evaluation)
+    if state in OPEN:
+        reasons += _describe_missing_approvals(evaluation)
+        if not reasons and state != ChangeRequestState.QUEUED:
+            reasons.append(f"{label} is being evaluated.")
+    blocker = find_blocker(change_request, at=now)
+    if blocker is not None:
+        reasons.append(describe_blocker(blocker))
+    return Clearance(tuple(reasons), blocked_by=blocker, evaluation=evaluation)
+
+
+def _is_current(change_request: ChangeRequest) -> bool:
+    current = ChangeRequest.objects.running().filter(environment=change_request.environment_id)
+    return change_request.pk in current.values_list("pk", flat=True)
+
+
+def _describe_missing_approvals(evaluation: Evaluation) -> Iterator[str]:
+    if not evaluation.quorum.met and not evaluation.blocking:
+        missing = [rule.name for rule in evaluation.quorum.rules if rule.missing]
+        yield f"Approvals are missing for {in_words(missing)}."
