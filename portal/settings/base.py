@@ -361,6 +361,8 @@ MODEL_CARD_REVIEW_MONTHS = {"critical": 3, "high": 6, "medium": 12, "low": 24}
 CLUSTER_CLIENT = "deployments.clients.kubernetes.connect"
 KUBERNETES_CREDENTIALS_DIR = env_str("KUBERNETES_CREDENTIALS_DIR", default="")
 CARRY_OUT_LEASE_SECONDS = env_int("CARRY_OUT_LEASE_SECONDS", default=30)
+# How long a pipeline run that passed a CI gate may hold the queue without reporting its result.
+GATE_RUN_TIMEOUT_SECONDS = env_int("GATE_RUN_TIMEOUT_SECONDS", default=1800)
 # A target that does not answer is asked this often in a row, after pauses that double from the first.
 CARRY_OUT_TRIES = env_int("CARRY_OUT_TRIES", default=6)
 CARRY_OUT_RETRY_SECONDS = env_int("CARRY_OUT_RETRY_SECONDS", default=5)

@@ -9,9 +9,10 @@ from django.utils import timezone
 from catalog.models import User
 from releases.audit_events import ReleaseEvent
 from releases.baselines.effective import effective_policy
+from releases.clearance.tracking import refresh_clearance
 from releases.evaluation import Evaluation
 from releases.locking import lock_change_request
-from releases.models import ChangeRequest
+from releases.models import ChangeKind, ChangeRequest
 from releases.progress import move
 from releases.settling import settle
 from releases.states import CHECKED_AGAIN, OPEN, ChangeRequestState, Verb
@@ -23,10 +24,11 @@ def reevaluate(
 ) -> ChangeRequest:
     """Bring the change request up to date; expire it when its time has run out.
 
-    Does nothing to one that has begun or ended. Safe to repeat.
+    Never moves one that has started or ended. Safe to repeat.
     """
     change_request = lock_change_request(number)
     if change_request.state not in OPEN:
+        refresh_clearance(change_request)
         return change_request
     now = timezone.now()
     if change_request.expires_at and change_request.expires_at <= now:
@@ -71,13 +73,15 @@ def _is_overtaken(change_request: ChangeRequest, *, by: User) -> bool:
     return True
 
 
-def still_stands(change_request: ChangeRequest, *, by: User) -> Evaluation | None:
+def still_stands(
+    change_request: ChangeRequest, evaluation: Evaluation | None = None, *, by: User
+) -> Evaluation | None:
     """Check a queued, locked change request once more before it begins.
 
     Returns None when it is approved for exactly what is there now and may begin; otherwise the
     evaluation that has just moved it back, or let it give way, and the caller must leave it alone.
     """
-    evaluation = settle(change_request, by=by, why="it was about to begin")
+    evaluation = settle(change_request, by=by, why="it was about to begin", evaluation=evaluation)
     if _is_overtaken(change_request, by=by) or change_request.state != ChangeRequestState.QUEUED:
         return evaluation
     newer = _newer_with_all_of(change_request) if _gives_way(evaluation) else None
@@ -96,6 +100,8 @@ def _newer_with_all_of(change_request: ChangeRequest) -> int | None:
     queued = ChangeRequest.objects.waiting_for_carry_out().filter(
         environment=change_request.environment_id, number__gt=change_request.number
     )
+    if change_request.kind != ChangeKind.PROMOTION:  # it went ahead of the promotions on purpose
+        queued = queued.exclude(kind=ChangeKind.PROMOTION)
     artifacts: dict[int, set[int]] = defaultdict(set)
     for number, artifact in queued.values_list(
         "number", "release__items__artifact_version__artifact"
