@@ -1,18 +1,17 @@
 """Back to what was verified in an environment before, in one step. Policy is asked as of today."""
 
 from collections.abc import Collection
+from itertools import islice
 from typing import Final
 
-from django.db.models import Exists, OuterRef
-
 from catalog.errors import WrongMoment
-from catalog.models import ArtifactVersion, Environment, User
+from catalog.models import Artifact, Environment, User
 from catalog.permissions import Permission, require
-from deployments.running import Now, runs_in
+from deployments.running import runs_in
 from releases.actions.submit import submit
 from releases.bars import is_barred
-from releases.models import ChangeKind, ChangeRequest, Pin, Release, ReleaseItem
-from releases.states import ChangeRequestState
+from releases.history import Timeline
+from releases.models import ChangeKind, ChangeRequest, Pin, Release
 
 MOST_RELEASES: Final = 50
 
@@ -57,33 +56,30 @@ def release_of_now(environment: Environment, artifacts: Collection[str]) -> Rele
     )
 
 
-def way_back(environment: Environment, now: Now, *, artifact: str = "") -> Release | None:
-    """Return the newest release that ran there with other bytes of what changed last; one query.
+def way_back(
+    timeline: Timeline, *, artifact_id: int | None = None, subject_only: bool = False
+) -> Release | None:
+    """Return the newest earlier good state of the artifacts that changed last; at most one query.
 
-    A release of other artifacts alone is no way back: it would leave running what is to go. What was rolled
-    back, or barred since, is passed over.
+    Releases that would leave those artifacts unchanged are skipped, as are quarantined ones.
 
     Args:
-        now: what runs there.
-        artifact: the one that is to go back, whatever arrived last.
+        artifact_id: roll back this artifact instead of the latest change.
+        subject_only: also skip releases that would undo an unrelated deployment of another artifact.
     """
-    if now.number is None:
+    change = timeline.last_change(None if artifact_id is None else [artifact_id])
+    if change is None:
         return None
-    named = [each for each in now.runs if each.artifact == artifact]
-    last = named or [each for each in now.runs if each.number == now.number]
-    deployed = ChangeRequest.objects.filter(
-        environment=environment, state=ChangeRequestState.DEPLOYED
+    changed = timeline.changed_by(change)
+    targets = timeline.rollback_targets(changed if artifact_id is None else {artifact_id})
+    candidates = (
+        target.release_id
+        for target in targets
+        if not subject_only or timeline.changes(target.digests) <= changed
     )
-    to_go = ArtifactVersion.objects.filter(pk__in=[each.version_id for each in last])
-    if not named:  # what another release had there already has not changed
-        before = deployed.exclude(release__content_digest=now.content_digest)
-        to_go = to_go.exclude(Exists(before.filter(release__artifact_versions=OuterRef("pk"))))
-    others = ReleaseItem.objects.filter(
-        release=OuterRef("release"), artifact_version__artifact__in=to_go.values("artifact")
-    ).exclude(artifact_version__digest__in=[each.digest for each in last])
-    ways = deployed.filter(Exists(others)).annotate(barred=is_barred("release__"))
-    newest = ways.filter(barred=False).select_related("release").order_by("-deployed_at").first()
-    return newest.release if newest else None
+    ids = list(islice(candidates, MOST_RELEASES))
+    releases = Release.objects.alias(barred=is_barred()).filter(barred=False).in_bulk(ids)
+    return next((releases[pk] for pk in ids if pk in releases), None)
 
 
 def roll_back(
@@ -105,7 +101,11 @@ def roll_back(
         DomainError: as ``submit`` refuses.
     """
     require(Permission.SUBMIT_CHANGE, by, environment)
-    wanted = release or way_back(environment, runs_in(environment.pk), artifact=artifact)
+    named = Artifact.objects.filter(project=environment.project_id, name=artifact)
+    artifact_id = named.values_list("pk", flat=True).first() if artifact else None
+    if artifact and artifact_id is None:
+        raise WrongMoment(f"Cannot roll back {artifact!r}: the project has no such artifact.")
+    wanted = release or way_back(Timeline.load(environment.pk), artifact_id=artifact_id)
     if wanted is None:
         raise WrongMoment(
             f"Nothing else was verified in {environment} before, so there is no way back."

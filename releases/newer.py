@@ -1,20 +1,32 @@
-"""Which of two versions of an artifact is the newer one.
+"""Version labels, and which of two versions of an artifact is the newer one.
 
-People read it from the labels, where both begin with numbers: 1.10 is newer than 1.9. Other labels, such as
-commits, say nothing, and then the later registration decides.
+Semantic versions are ordered as https://semver.org/#spec-item-11 specifies. Other labels that start with
+numbers, such as 2026.01.5, are ordered by those numbers. For the rest, including commit hashes, the later
+registration is the newer one.
 """
 
 import re
 from typing import Final
 
+from semver import Version
+
 from catalog.models import ArtifactVersion
 
 _NUMBERS: Final = re.compile(r"v?(\d{1,18}(?:\.\d{1,18})*)(?=$|[-+_.])")
+# Git abbreviates hashes to seven or more characters, and about one in 27 of those has only digits.
+_COMMIT_HASH: Final = re.compile(r"[0-9a-f]{7,}(?=$|[-+_])")
+# Pre-releases in other schemes: 1.4.2rc1 and 1.4.2.dev1 (PEP 440), 1.4.2.RC1 and 1.4.2.0-SNAPSHOT (Maven).
+_OTHER_PRERELEASE: Final = re.compile(
+    r"\d\.\d+[._-]?(alpha|beta|preview|pre|rc|dev|snapshot|[abm](?=\d))(?![a-z])", re.IGNORECASE
+)
 
 
 def is_newer(one: ArtifactVersion, other: ArtifactVersion) -> bool:
     """Return whether the first is newer than the second."""
-    numbers, others = numbers_of(one.version), numbers_of(other.version)
+    first, second = parse_semver(one.version), parse_semver(other.version)
+    if first is not None and second is not None and first != second:
+        return first > second
+    numbers, others = _leading_numbers(one.version), _leading_numbers(other.version)
     if numbers is not None and others is not None and numbers != others:
         return numbers > others
     return was_registered_later(one, other)
@@ -25,12 +37,30 @@ def was_registered_later(one: ArtifactVersion, other: ArtifactVersion) -> bool:
     return one.pk > other.pk
 
 
-def numbers_of(label: str) -> tuple[int, ...] | None:
-    """Return the numbers that a label begins with, without zeros at the end; None of a commit."""
-    found = _NUMBERS.match(label)
-    if found is None:
+def parse_semver(label: str) -> Version | None:
+    """Return the label as a semantic version, or None. A ``v`` prefix and short forms are accepted."""
+    if _COMMIT_HASH.match(label):
         return None
-    numbers = [int(number) for number in found.group(1).split(".")]
+    try:
+        return Version.parse(label.removeprefix("v"), optional_minor_and_patch=True)
+    except ValueError:
+        return None
+
+
+def is_prerelease(label: str) -> bool:
+    """Return whether the label marks a pre-release."""
+    version = parse_semver(label)
+    if version is None:
+        return _OTHER_PRERELEASE.search(label) is not None
+    return version.prerelease is not None
+
+
+def _leading_numbers(label: str) -> tuple[int, ...] | None:
+    """Return the numbers that a label starts with, without trailing zeros."""
+    match = _NUMBERS.match(label)
+    if match is None or _COMMIT_HASH.match(label):
+        return None
+    numbers = [int(number) for number in match.group(1).split(".")]
     while numbers and not numbers[-1]:
         numbers.pop()
     return tuple(numbers)

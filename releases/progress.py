@@ -116,15 +116,18 @@ def _mark_rolled_back(change_request: ChangeRequest, *, by: User) -> None:
 
 
 def _replaced_by(rollback: ChangeRequest) -> Iterator[int]:
-    """Yield, artifact by artifact, what had put other bytes there: one release, however often in a row."""
+    """Yield, artifact by artifact, what had put other bytes there: one content digest, however often."""
     arrived = ChangeRequest.objects.filter(
         environment=rollback.environment_id, deployed_at__isnull=False
     ).order_by("-deployed_at", "-number")
     for version in rollback.release.artifact_versions.all():
         with_it = arrived.filter(release__artifact_versions__artifact=version.artifact_id)
-        last = with_it.values_list("release", "release__artifact_versions__digest").first()
+        last = with_it.values_list(
+            "release__content_digest", "release__artifact_versions__digest"
+        ).first()
         if last is None or last[1] == version.digest:
             continue
-        before = with_it.exclude(release=last[0]).values_list("deployed_at", flat=True).first()
+        others = with_it.exclude(release__content_digest=last[0])
+        before = others.values_list("deployed_at", flat=True).first()
         in_a_row = with_it.filter(deployed_at__gt=before) if before else with_it
         yield from in_a_row.values_list("number", flat=True)

@@ -9,10 +9,12 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from releases.findings import GateFinding
+from releases.history import Outcomes
 from releases.models import ChangeKind, ChangeRequest
-from releases.newer import numbers_of
+from releases.newer import is_prerelease, parse_semver
 from releases.outcomes import GateVerdict
 from releases.policy_document import Jump, Standard
+from releases.states import ChangeRequestState
 from releases.step import Step
 
 _JUMPS: Final = (Jump.MAJOR, Jump.MINOR, Jump.PATCH)
@@ -41,9 +43,15 @@ def judge_standard(
     change_request: ChangeRequest,
     steps: Sequence[Step],
     gates: Sequence[GateFinding],
+    history: Outcomes | None = None,
 ) -> StandardResult:
-    """Return whether the change may approve itself; reading nothing but what was read already."""
-    changed = [step for step in steps if step.replaced or not step.present]
+    """Return whether the change may approve itself.
+
+    Args:
+        history: covers the release's versions; pass it to share its queries between change requests.
+    """
+    history = history or Outcomes(change_request.environment_id, [step.to for step in steps])
+    changed = [step for step in steps if _changes_content(step)]
     inputs = {
         "kind": change_request.kind,
         "risk_tier": change_request.project.risk_tier,
@@ -54,7 +62,18 @@ def judge_standard(
             if (count := sum(each.outcome.outcome == verdict for each in gates))
         },
     }
-    return StandardResult(inputs, tuple(_against(standard, change_request, changed, gates)))
+    against = [*_against(standard, change_request, changed, gates)]
+    # Unchanged artifacts only accompany a change. Without any change, they are what is requested.
+    for step in changed or steps:
+        against += _against_history(step, change_request, history)
+    for step in steps:
+        against += _against_labels(standard, step, history)
+    return StandardResult(inputs, tuple(against))
+
+
+def _changes_content(step: Step) -> bool:
+    is_certain = bool(step.present) and all(present.is_certain for present in step.present)
+    return bool(step.replaced) or not is_certain
 
 
 def _change(step: Step) -> dict[str, Any]:
@@ -95,21 +114,57 @@ def _against_step(standard: Standard, step: Step) -> Iterator[str]:
         yield f"{artifact.name} does not run there yet."
     elif step.undone or not all(each.is_certain for each in step.present):
         yield f"{name} would go back to what is older, or nobody is certain what runs there."
-    elif standard.largest_jump is not None:
-        jump = jump_of(step)
-        if jump is None or _JUMPS.index(jump) < _JUMPS.index(standard.largest_jump):
-            yield f"{name} is more than a {standard.largest_jump} step."
+    elif _exceeds(jump_of(step), standard.largest_jump):
+        yield f"{name} is more than a {standard.largest_jump} step."
+
+
+def _against_history(step: Step, change_request: ChangeRequest, history: Outcomes) -> Iterator[str]:
+    if is_prerelease(step.to.version):
+        yield f"{step.to} is a pre-release."
+    # A replay evaluates a finished request against the history of its own time.
+    before = change_request.requested_at if change_request.is_final else None
+    outcomes = history.of(step.to, before=before)
+    adverse = next((outcome for outcome in outcomes if outcome.is_adverse), None)
+    if adverse is not None:
+        state = ChangeRequestState(adverse.state).label.lower()
+        yield f"The content of {step.to} was in CR-{adverse.number} ({state})."
+    elif outcomes and step.replaced:
+        yield f"The content of {step.to} was deployed by CR-{outcomes[0].number} and later replaced."
+
+
+def _against_labels(standard: Standard, step: Step, history: Outcomes) -> Iterator[str]:
+    """Prevent a second label on the same digest from making a version jump look smaller."""
+    limit, deployed = standard.largest_jump, [present.version.version for present in step.present]
+    if limit is None or not deployed:
+        return
+    if step.replaced:
+        others = [label for label in history.labels_of(step.to) if label != step.to.version]
+        jumps = {label: _largest_jump(deployed, label) for label in others}
+        too_far = [label for label, jump in jumps.items() if jump and _exceeds(jump, limit)]
+        if too_far:
+            yield f"{step.to} has the same digest as {too_far[0]}, which is more than a {limit} step."
+    elif (
+        step.to.version not in deployed
+        and parse_semver(step.to.version) is not None
+        and _exceeds(_largest_jump(deployed, step.to.version), limit)
+    ):
+        yield f"{step.to} relabels the deployed version {deployed[0]} by more than a {limit} step."
+
+
+def _exceeds(jump: Jump | None, limit: Jump | None) -> bool:
+    return limit is not None and (jump is None or _JUMPS.index(jump) < _JUMPS.index(limit))
 
 
 def jump_of(step: Step) -> Jump | None:
-    """Return the largest step between versions by their numbers; None where the labels have none."""
-    to = numbers_of(step.to.version)
-    jumps = []
-    for each in step.replaced:
-        there = numbers_of(each.version.version)
-        if to is None or there is None:
-            return None
-        ours, theirs = ((*numbers, 0, 0, 0)[:2] for numbers in (to, there))
-        same = [one == other for one, other in zip(ours, theirs, strict=True)]
-        jumps.append(_JUMPS[same.index(False)] if False in same else Jump.PATCH)
-    return min(jumps, key=_JUMPS.index, default=None)
+    """Return the largest jump from a replaced version; None unless all labels are semantic versions."""
+    return _largest_jump([present.version.version for present in step.replaced], step.to.version)
+
+
+def _largest_jump(from_labels: Sequence[str], to_label: str) -> Jump | None:
+    to = parse_semver(to_label)
+    versions = [version for label in from_labels if (version := parse_semver(label)) is not None]
+    if to is None or not versions or len(versions) < len(from_labels):
+        return None
+    if any(version.major != to.major for version in versions):
+        return Jump.MAJOR
+    return Jump.MINOR if any(version.minor != to.minor for version in versions) else Jump.PATCH

@@ -31,6 +31,7 @@ from releases.actions.unpin import unpin
 from releases.bars import is_barred
 from releases.calendar.environment_calendar import calendar_of
 from releases.forms.calendar import LockForm
+from releases.history import Timeline
 from releases.models import ChangeRequest, Pin, PolicyActivation
 from releases.rows import SHOWN_WITH, address_of, held_up_by, row_of
 from releases.start_holds.calendar import of_calendar
@@ -77,7 +78,7 @@ class EnvironmentPage(EnvironmentPart):
             "barred": barred,
             **self._seen(now),
             "pinned": pinned,
-            "way_back": way_back(environment, now) if may_submit else None,
+            "way_back": way_back(Timeline.load(environment.pk)) if may_submit else None,
             "back_form": ReasonForm(auto_id="id_back_%s"),
             "unpin_form": ReasonForm(auto_id="id_unpin_%s"),
             "may_deploy": may_deploy,

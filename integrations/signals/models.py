@@ -9,7 +9,8 @@ from django.db.models import Q
 from catalog.models import Environment, Project, User
 from catalog.models.project import SLUG
 from catalog.permissions import administers
-from models_registry.models import Finding, Severity
+from models_registry.models import Finding, RetrainingRequest, Severity
+from releases.models import ChangeRequest
 
 LONGEST_KEY: Final = 200
 
@@ -137,6 +138,14 @@ class Signal(models.Model):
     is_due = models.BooleanField(default=False)
     consequence = models.TextField(blank=True)
     """What was done about it, or why nothing was."""
+    change_request = models.ForeignKey(
+        ChangeRequest, models.PROTECT, null=True, blank=True, related_name="+"
+    )
+    """The automatic rollback that it causes; withdrawn if the alert ends first."""
+    retraining = models.ForeignKey(
+        RetrainingRequest, models.PROTECT, null=True, blank=True, related_name="+"
+    )
+    """The automatic retraining that it causes; withdrawn if the alert ends first."""
 
     objects = SignalQuerySet.as_manager()
 

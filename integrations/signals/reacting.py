@@ -1,45 +1,130 @@
-"""What a signal asks for: the way back, or another training. Policy decides, and people sign."""
+"""What a signal asks for: a rollback or a retraining. Policy and approvers still decide."""
 
-from catalog.errors import DomainError
-from catalog.models import ArtifactKind, the_portal
-from deployments.rolling_back import pin_of, roll_back
+from django.db import transaction
+
+from catalog.errors import DomainError, WrongMoment
+from catalog.locking import locked
+from catalog.models import Artifact, ArtifactKind, Environment, the_portal
+from deployments.rolling_back import pin_of, way_back
 from deployments.running import runs_in
-from integrations.signals.models import Reaction, Signal, SignalState
-from models_registry.actions.request_retraining import request_retraining
-from models_registry.models import RegisteredModel
+from integrations.signals.models import Reaction, Signal
+from integrations.signals.reactions.cancelling import cancel_reaction
+from integrations.signals.reactions.subject import (
+    ARTIFACT_LABEL,
+    check_cause,
+    deployments_of,
+    find_subject,
+)
+from models_registry.actions.request_retraining import open_retraining_request
+from models_registry.models import RegisteredModel, RetrainingRequest
+from releases.actions.submit import open_change_request
+from releases.history import Timeline
+from releases.models import ChangeKind, ChangeRequest
 
 
+@transaction.atomic(durable=True)
 def react(signal_id: int) -> None:
-    """Ask for what the signal's source is set to ask for. A repeated call finds that asked for already."""
-    along = Signal.objects.select_related("source", "environment__project")
-    signal = along.filter(pk=signal_id, is_due=True, state=SignalState.OPEN).first()
-    if signal is None or signal.environment is None:
+    """Open the request that the signal's source is configured for. Safe to repeat.
+
+    The request and its link to the signal are committed together, so the end of the alert always finds it.
+    """
+    due = Signal.objects.open().filter(pk=signal_id, is_due=True)
+    environment = Environment.objects.filter(signals__in=due).first()
+    if environment is None:
         return
+    environment = locked(environment)
+    signal = due.select_for_update(of=("self",), no_key=True).select_related("source").first()
+    if signal is None:
+        return
+    signal.is_due = False
     try:
-        said = _asked(signal)
-    except DomainError as refusal:
-        said = refusal.sentence
-    Signal.objects.filter(pk=signal.pk).update(is_due=False, consequence=said)
+        with transaction.atomic():
+            signal.consequence = _react(signal, environment)
+    except DomainError as error:
+        signal.consequence = error.sentence
+    signal.save(update_fields=["is_due", "consequence", "change_request", "retraining"])
 
 
-def _asked(signal: Signal) -> str:
-    environment, reason = signal.environment, f"{signal.source.name} says: {signal.title}"
-    assert environment is not None  # noqa: S101 -- looked at before
-    artifact = signal.labels.get("gatehouse_artifact", "")
-    if signal.source.reaction == Reaction.ROLLBACK:
-        pin = pin_of(environment)
-        if pin is not None and runs_in(environment.pk).number == pin.change_request_id:
-            return f"{pin.change_request.label} went back already: how far else, people decide."
-        opened = roll_back(environment, reason=reason, artifact=artifact, by=the_portal())
-        return f"{opened.label} asks for the way back."
-    runs = runs_in(environment.pk).runs
-    wanted = [each.artifact for each in runs if each.kind == ArtifactKind.MODEL]
-    models = RegisteredModel.objects.filter(
-        artifact__project=environment.project, artifact__name__in=wanted
+@transaction.atomic(durable=True)
+def cancel_outdated_retraining(signal_id: int) -> None:
+    """Withdraw a waiting retraining request if the model version that caused the alert was replaced."""
+    rows = Signal.objects.select_for_update(of=("self",), no_key=True)
+    signal = rows.select_related("environment", "retraining__model__artifact").get(pk=signal_id)
+    if signal.environment is None or signal.retraining is None:
+        return
+    subject = signal.retraining.model.artifact
+    timeline = Timeline.load(signal.environment.pk, [subject.pk])
+    change = timeline.last_change()
+    if change is not None and change.deployed_at > signal.retraining.requested_at:
+        cancel_reaction(signal, reason=f"{change.label} replaced the model that caused the alert.")
+        signal.retraining = None
+        signal.save(update_fields=["consequence", "retraining"])
+
+
+def _react(signal: Signal, environment: Environment) -> str:
+    timeline = Timeline.load(environment.pk)
+    subject = find_subject(signal, environment, timeline)
+    is_rollback = signal.source.reaction == Reaction.ROLLBACK
+    if subject is None and not is_rollback:
+        subject = _only_model(environment, timeline)
+    in_progress = deployments_of(environment, subject).unfinished().first()
+    if in_progress is not None:
+        signal.is_due = True  # the sweep tries again
+        return f"Waiting for the deployment of CR-{in_progress.change_request_id} to finish."
+    check_cause(signal, environment, timeline, subject)
+    if is_rollback:
+        return _request_rollback(signal, environment, timeline, subject)
+    return _request_retraining(signal, subject)
+
+
+def _request_rollback(
+    signal: Signal, environment: Environment, timeline: Timeline, subject: Artifact | None
+) -> str:
+    change = timeline.last_change(None if subject is None else [subject.pk])
+    if change is not None and change.kind == ChangeKind.ROLLBACK:
+        return f"{change.label} went back already: how far else, people decide."
+    pin = pin_of(environment)
+    if pin is not None and runs_in(environment.pk).number == pin.change_request_id:
+        return f"{pin.change_request.label} went back already: how far else, people decide."
+    release = way_back(timeline, artifact_id=subject.pk if subject else None, subject_only=True)
+    if release is None:
+        raise WrongMoment(
+            f"{environment.name} has no earlier good release that reverts only the change the alert is "
+            "about, so there is no way back."
+        )
+    portal = the_portal()
+    automatic = ChangeRequest.objects.open().filter(
+        environment=environment, release=release, requested_by=portal, takes_back=None
     )
-    named = models.filter(artifact__name=artifact)
-    model = named.first() or (models.first() if models.count() == 1 else None)
+    rollback = automatic.select_for_update(no_key=True).first() or open_change_request(
+        release, environment, kind=ChangeKind.ROLLBACK, reason=_reason(signal), by=portal
+    )
+    signal.change_request = rollback
+    return f"{rollback.label} asks for the way back."
+
+
+def _only_model(environment: Environment, timeline: Timeline) -> Artifact:
+    artifacts = Artifact.objects.filter(project=environment.project_id, kind=ArtifactKind.MODEL)
+    deployed = [artifact for artifact in artifacts if timeline.current_digest(artifact.pk)]
+    if len(deployed) != 1:
+        raise WrongMoment(
+            f"No automatic retraining: {len(deployed)} models are deployed in {environment.name} and "
+            f"the alert names none. Set the label {ARTIFACT_LABEL} to the model's name."
+        )
+    return deployed[0]
+
+
+def _request_retraining(signal: Signal, subject: Artifact | None) -> str:
+    model = RegisteredModel.objects.filter(artifact=subject).first()
     if model is None:
-        return "Its labels name no one model that runs there: add gatehouse_artifact."
-    request_retraining(model, reason=reason, for_monitor=True, by=the_portal())
+        raise WrongMoment(f"No automatic retraining: {subject} is not a model in a model registry.")
+    portal, model = the_portal(), locked(model)
+    automatic = RetrainingRequest.objects.open().filter(model=model, requested_by=portal)
+    signal.retraining = automatic.select_for_update(no_key=True).first() or open_retraining_request(
+        model, reason=_reason(signal), for_monitor=True, by=portal
+    )
     return f"{model.name} is to be trained again."
+
+
+def _reason(signal: Signal) -> str:
+    return f"{signal.source.name} says: {signal.title}"

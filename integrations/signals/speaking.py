@@ -11,6 +11,7 @@ from integrations.signals.audit_events import SignalEvent
 from integrations.signals.binding import environment_of
 from integrations.signals.models import LONGEST_KEY, Reaction, Signal, SignalSource, SignalState
 from integrations.signals.queue import nudge
+from integrations.signals.reactions.cancelling import cancel_reaction
 from integrations.signals.source import Heard
 from models_registry.models import Finding, FindingState, Severity
 
@@ -60,7 +61,15 @@ def _place_of(signal: Signal) -> str:
 
 
 def finish(signal: Signal, now: datetime, why: str) -> None:
-    """It is over."""
+    """Close the signal, and cancel its reaction if that has not started."""
+    # A worker may have reacted since the caller read the row.
+    signal.refresh_from_db(
+        fields=["is_due", "consequence", "change_request", "retraining"],
+        from_queryset=Signal.objects.select_for_update(no_key=True),
+    )
+    if signal.is_due:
+        signal.consequence = "No automatic reaction: the alert ended first."
+    cancel_reaction(signal, reason="The alert has ended.")
     signal.state, signal.ended_at, signal.heard_at = SignalState.CLOSED, now, now
     signal.is_due = False
     signal.save()

@@ -48,6 +48,15 @@ def request_retraining(
         CoolingDown: it was trained again only lately.
         NotNow: the model was deleted in MLflow.
     """
+    return open_retraining_request(
+        model, reason=reason, override=override, for_monitor=for_monitor, by=by
+    )
+
+
+def open_retraining_request(
+    model: RegisteredModel, *, reason: str, override: str = "", for_monitor: bool = False, by: User
+) -> RetrainingRequest:
+    """Do the work of ``request_retraining`` inside the transaction of another action."""
     model = locked(model)
     project = model.registry.project
     require_asking(by, project)

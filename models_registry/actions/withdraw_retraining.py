@@ -25,6 +25,13 @@ def withdraw_retraining(request: RetrainingRequest, *, comment: str, by: User) -
     needed = Permission.VIEW_PROJECT if is_own else Permission.MANAGE_PROJECT
     require(needed, by, row.model.registry.project)
     comment = said("comment", comment, what="Say why it is not wanted any more.")
+    return withdraw_locked_retraining(row, comment=comment, by=by)
+
+
+def withdraw_locked_retraining(
+    row: RetrainingRequest, *, comment: str, by: User
+) -> RetrainingRequest:
+    """Withdraw a request that the calling action has locked and authorized."""
     move(row, RetrainingVerb.WITHDRAW)
     row.sentence = "It was withdrawn." + (
         " What was begun in the tool goes on there." if row.called_at else ""

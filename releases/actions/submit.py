@@ -15,6 +15,7 @@ from releases.audit_events import ReleaseEvent
 from releases.bars import refuse_barred
 from releases.baselines.effective import effective_policy
 from releases.calendar.environment_calendar import calendar_of
+from releases.history import check_rollback
 from releases.models import ChangeKind, ChangeRequest, Release
 from releases.policy_document import Policy
 from releases.settling import settle
@@ -48,6 +49,21 @@ def submit(
         AlreadyExists: the same release is on its way to this environment already.
         Barred: it contains what was found to be bad.
     """
+    return open_change_request(
+        release, environment, when=when, takes_back=takes_back, by=by, **asked
+    )
+
+
+def open_change_request(
+    release: Release,
+    environment: Environment,
+    *,
+    when: str = "",
+    takes_back: ChangeRequest | None = None,
+    by: User,
+    **asked: Any,
+) -> ChangeRequest:
+    """Do the work of ``submit`` inside the transaction of another action."""
     # The environment's row orders two people who ask for the same thing at once.
     locked = (
         Environment.objects.select_for_update(of=("self",), no_key=True)
@@ -121,20 +137,10 @@ def _check(change_request: ChangeRequest, policy: Policy | None) -> None:
         raise InvalidInput.of(
             "incident", f"The policy of {environment.name} asks which incident an emergency mends."
         )
-    if change_request.kind == ChangeKind.ROLLBACK and not _ran_before(release, environment):
-        raise InvalidInput.of(
-            "release",
-            f"A rollback goes to a release that was verified in {environment.name} before; "
-            f"{release.version} never was.",
-        )
-
-
-def _ran_before(release: Release, environment: Environment) -> bool:
-    return ChangeRequest.objects.filter(
-        environment=environment,
-        release__content_digest=release.content_digest,
-        deployed_at__isnull=False,
-    ).exists()
+    if change_request.kind == ChangeKind.ROLLBACK:
+        versions = list(release.artifact_versions.select_related("artifact"))
+        if problems := check_rollback(release, versions, environment):
+            raise InvalidInput.of("release", " ".join(problems))
 
 
 def _refuse_second(

@@ -8,6 +8,7 @@ from deployments.models import Deployment
 from deployments.rolling_back import pin_of, roll_back, way_back
 from deployments.running import deployments_in_effect, runs_in
 from portal.change_requests.story import Story
+from releases.history import Timeline
 from releases.models import ChangeRequest
 from tests.moment.test_moment import at, ran
 
@@ -79,7 +80,7 @@ def test_a_release_that_only_adds_an_artifact_takes_no_other_back(world):
     shipped(world, "payments-api")
     same = shipped(world, "payments-api").release.artifact_versions.get()
     world.deployed(world.request(world.release(same, world.version("worker"))))
-    assert way_back(world.staging, runs_in(world.staging.pk)) is None
+    assert way_back(Timeline.load(world.staging.pk)) is None
 
 
 def test_an_older_version_of_what_is_bound_no_more_does_not_come_back(world):

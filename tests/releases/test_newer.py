@@ -13,6 +13,9 @@ from releases.newer import is_newer
         ("v2.0.0", "1.9.9"),
         ("2026.11.3", "2026.2.14"),
         ("1.2.1-rc1", "1.2.0"),
+        ("1.4.2", "1.4.2-rc.1"),
+        ("1.4.2-rc.10", "1.4.2-rc.9"),
+        ("2026.02.1", "2026.01.5"),
         ("8", "7"),
         ("1", "0"),
     ],
@@ -31,7 +34,9 @@ def test_labels_that_begin_with_numbers_decide(newer, older, registered_first):
         ("3f2a9c1", "9c13f2a"),
         ("main-7", "main-8"),
         ("1.2.0", "1.2"),
-        ("1.2.0-a", "1.2.0-b"),
+        ("1234567", "7654321"),
+        ("1234567-dirty", "1.2.0"),
+        ("1.2.0+a", "1.2.0+b"),
     ],
 )
 def test_of_labels_that_say_nothing_the_later_registration_is_newer(later, earlier):

@@ -61,12 +61,12 @@ class Monitor:
         return self.post({"version": "4", "status": "firing", "alerts": list(alerts)})
 
 
-def alert(fingerprint="f1", status="firing", **labels):
+def alert(fingerprint="f1", status="firing", started=None, **labels):
     return {
         "status": status,
         "labels": {**LABELS, **labels},
         "annotations": {"summary": "5 % of the requests fail."},
-        "startsAt": "2026-12-01T10:00:00Z",
+        "startsAt": started.isoformat() if started else "2026-12-01T10:00:00Z",
         "endsAt": "0001-01-01T00:00:00Z",
         "generatorURL": "https://prometheus.example.com/graph",
         "fingerprint": fingerprint,
@@ -190,11 +190,11 @@ def test_a_signal_asks_for_one_step_back_and_leaves_more_to_people(ground):
     for version in versions:
         arrives(ground.request(version))
     monitor = Monitor(ground, reaction="rollback")
-    monitor.says(alert())
+    monitor.says(alert(started=timezone.now()))
     react(Signal.objects.get().pk)
     back = ChangeRequest.objects.get(kind="rollback")
     arrives(ground.looked_at(back.number))
-    monitor.says(alert("f2", alertname="Latency"))
+    monitor.says(alert("f2", started=timezone.now(), alertname="Latency"))
     react(Signal.objects.first().pk)
     assert f"CR-{back.number} went back already" in Signal.objects.first().consequence
     assert ChangeRequest.objects.filter(kind="rollback").count() == 1
@@ -211,7 +211,7 @@ def test_a_signal_about_a_model_that_runs_asks_for_another_training(ground):
     )
     tool = TriggerSpec(kind="webhook", address="https://train.example.com/", secret="payments.key")
     create_trigger(ground.project, None, tool, by=admin)
-    Monitor(ground, reaction="retraining").says(alert(alertname="Drift"))
+    Monitor(ground, reaction="retraining").says(alert(started=timezone.now(), alertname="Drift"))
     react(Signal.objects.get().pk)
     assert "is to be trained again" in Signal.objects.get().consequence
     request = RetrainingRequest.objects.get()

@@ -1,0 +1,94 @@
+"""Which deployed content an alert is about."""
+
+from typing import Final
+
+from django.db.models import Min, Q, QuerySet
+
+from catalog.errors import WrongMoment
+from catalog.models import Artifact, ArtifactKind, Environment
+from deployments.models import Deployment, DeploymentState, StepVerb, WorkloadBinding
+from integrations.signals.models import Signal
+from models_registry.models import RegisteredModel
+from releases.history import Timeline
+
+ARTIFACT_LABEL: Final = "gatehouse_artifact"
+MODEL_LABELS: Final = ("model_name", "model")
+WORKLOAD_LABELS: Final = (
+    "deployment", "statefulset", "daemonset", "cronjob", "rollout", "inferenceservice",
+    "kube_deployment", "kube_stateful_set", "kube_daemon_set", "kube_cronjob", "destination_workload",
+)  # fmt: skip
+"""Workload names as kube-state-metrics, Datadog and Istio label them."""
+
+
+def find_subject(signal: Signal, environment: Environment, timeline: Timeline) -> Artifact | None:
+    """Return the deployed artifact that the alert's labels name; None if they name no subject.
+
+    Raises:
+        WrongMoment: the labels name something else than one deployed artifact.
+    """
+    artifacts = Artifact.objects.filter(project=environment.project_id)
+    deployed = [artifact for artifact in artifacts if timeline.current_digest(artifact.pk)]
+    bindings = WorkloadBinding.objects.filter(target__environment=environment)
+    labels = [ARTIFACT_LABEL]
+    if any(artifact.kind == ArtifactKind.MODEL for artifact in deployed):
+        labels += MODEL_LABELS
+    if bindings.exists():
+        labels += WORKLOAD_LABELS
+    label = next((label for label in labels if signal.labels.get(label)), None)
+    if label is None:
+        return None
+    name = signal.labels[label]
+    condition = Q() if label in WORKLOAD_LABELS else Q(name=name)
+    if label != ARTIFACT_LABEL:
+        condition |= Q(pk__in=bindings.filter(workload=name).values("artifact"))
+    if label in MODEL_LABELS:
+        condition |= Q(pk__in=RegisteredModel.objects.filter(name=name).values("artifact"))
+    matches = [artifact for artifact in artifacts.filter(condition) if artifact in deployed]
+    if len(matches) != 1:
+        raise WrongMoment(
+            f"No automatic reaction: the label {label}={name} does not identify one artifact deployed "
+            f"in {environment.name}. Set the label {ARTIFACT_LABEL} to the artifact's name."
+        )
+    return matches[0]
+
+
+def deployments_of(environment: Environment, subject: Artifact | None) -> QuerySet[Deployment]:
+    """Return the deployments that contain the subject; all of them if there is no subject."""
+    deployments = Deployment.objects.filter(environment=environment)
+    if subject is None:
+        return deployments
+    return deployments.filter(change_request__release__artifact_versions__artifact=subject)
+
+
+def check_cause(
+    signal: Signal, environment: Environment, timeline: Timeline, subject: Artifact | None
+) -> None:
+    """Check that the alert started while the subject's current content was deployed.
+
+    Raises:
+        WrongMoment: it started under other content, or during a rollout when it could be either.
+    """
+    change = timeline.last_change(None if subject is None else [subject.pk])
+    if change is None:
+        return
+    deployments = deployments_of(environment, subject)
+    # From its verification on, a deployment has replaced all of the previous content.
+    rolled_out = deployments.filter(change_request=change.number, steps__verb=StepVerb.VERIFY)
+    live_since = rolled_out.aggregate(at=Min("steps__started_at"))["at"] or change.deployed_at
+    if not signal.started_at.microsecond:  # the monitor reports whole seconds
+        live_since = live_since.replace(microsecond=0)
+    if signal.started_at < live_since:
+        raise WrongMoment(
+            f"No automatic reaction: the alert started on {signal.started_at:%Y-%m-%d %H:%M:%S} UTC, "
+            f"before {change.label} deployed the current content."
+        )
+    unsuccessful = deployments.filter(
+        state__in=[DeploymentState.FAILED, DeploymentState.ERRORED],
+        started_at__lte=signal.started_at,
+        finished_at__gte=signal.started_at,
+    ).first()
+    if unsuccessful is not None:
+        raise WrongMoment(
+            f"No automatic reaction: the alert started during CR-{unsuccessful.change_request_id}, "
+            "which did not deploy successfully."
+        )

@@ -1,0 +1,21 @@
+"""When the cause of an automatic rollback has been replaced."""
+
+from catalog.models.user import PORTAL_USERNAME
+from releases.history.timeline import Timeline
+from releases.models import ChangeKind, ChangeRequest
+
+
+def find_superseding(change_request: ChangeRequest) -> str | None:
+    """Return the label of the deployed change request that makes an automatic rollback obsolete."""
+    if change_request.takes_back is not None:
+        later = ChangeRequest.objects.arrived_since(change_request.takes_back)
+        newest = later.order_by("deployed_at").last()
+        return newest.label if newest else None
+    if (
+        change_request.kind != ChangeKind.ROLLBACK
+        or change_request.requested_by.username != PORTAL_USERNAME
+    ):
+        return None
+    artifact_ids = change_request.release.artifact_versions.values_list("artifact", flat=True)
+    change = Timeline.load(change_request.environment_id, list(artifact_ids)).last_change()
+    return change.label if change and change.deployed_at > change_request.requested_at else None

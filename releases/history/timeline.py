@@ -1,0 +1,152 @@
+"""The successful deployments of an environment, and the earlier good states that follow from them.
+
+Each artifact has a stack of digests. Deploying a new digest pushes it. Deploying a digest that is already on
+the stack undoes every digest above it. The top of the stack is the deployed content, and the digests below
+it are the artifact's earlier good states.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Self
+
+from django.contrib.postgres.aggregates import ArrayAgg
+
+from catalog.models import ArtifactVersion, Environment
+from releases.models import ChangeKind, ChangeRequest, Release
+
+
+@dataclass(frozen=True)
+class Deployed:
+    """A change request that was deployed successfully."""
+
+    number: int
+    kind: str
+    deployed_at: datetime
+    release_id: int
+    content_digest: str
+    digests: Mapping[int, str]
+    """By artifact ID."""
+
+    @property
+    def label(self) -> str:
+        """The name of the change request, such as ``CR-12``."""
+        return f"CR-{self.number}"
+
+
+class Timeline:
+    """The deployment history of one environment."""
+
+    def __init__(self, deployments: Iterable[Deployed]) -> None:
+        """Replay the deployments, which are ordered oldest first."""
+        self._deployments = list(deployments)
+        self._stacks: dict[int, dict[str, None]] = defaultdict(dict)
+        self._last_change: dict[int, Deployed] = {}
+        self._ended_by: dict[tuple[int, str], Deployed] = {}
+        for deployment in self._deployments:
+            for artifact_id, digest in deployment.digests.items():
+                self._apply(deployment, artifact_id, digest)
+
+    @classmethod
+    def load(cls, environment_id: int, artifact_ids: Collection[int] | None = None) -> Self:
+        """Read the history of all artifacts, or of the given ones, in one query."""
+        artifact = "release__artifact_versions__artifact"
+        only = {} if artifact_ids is None else {f"{artifact}__in": artifact_ids}
+        rows = (
+            ChangeRequest.objects.filter(
+                environment=environment_id, deployed_at__isnull=False, **only
+            )
+            .values_list("number", "kind", "deployed_at", "release", "release__content_digest")
+            .annotate(
+                artifacts=ArrayAgg(artifact),
+                digests=ArrayAgg("release__artifact_versions__digest"),
+            )
+            .order_by("deployed_at", "number")
+        )
+        return cls(
+            Deployed(number, kind, at, release, content, dict(zip(artifacts, digests, strict=True)))
+            for number, kind, at, release, content, artifacts, digests in rows
+            if at is not None
+        )
+
+    def _apply(self, deployment: Deployed, artifact_id: int, digest: str) -> None:
+        stack, current = self._stacks[artifact_id], self.current_digest(artifact_id)
+        if digest == current:
+            return
+        if current is not None:
+            self._ended_by[artifact_id, current] = deployment
+        self._last_change[artifact_id] = deployment
+        stack.setdefault(digest)
+        while next(reversed(stack)) != digest:
+            self._ended_by[artifact_id, stack.popitem()[0]] = deployment
+
+    def current_digest(self, artifact_id: int) -> str | None:
+        """Return the deployed digest of an artifact, or None if it was never deployed."""
+        return next(reversed(self._stacks[artifact_id]), None)
+
+    def last_change(self, artifact_ids: Iterable[int] | None = None) -> Deployed | None:
+        """Return the latest deployment that changed the digest of any artifact, or of a given one."""
+        ids = self._last_change if artifact_ids is None else artifact_ids
+        changes = [self._last_change[pk] for pk in ids if pk in self._last_change]
+        return max(changes, key=lambda change: (change.deployed_at, change.number), default=None)
+
+    def changed_by(self, deployment: Deployed) -> set[int]:
+        """Return the artifacts whose current digest was introduced by the deployment."""
+        return {pk for pk, change in self._last_change.items() if change is deployment}
+
+    def changes(self, digests: Mapping[int, str]) -> set[int]:
+        """Return the artifacts that would change if these digests were deployed."""
+        return {pk for pk, digest in digests.items() if digest != self.current_digest(pk)}
+
+    def was_deployed(self, content_digest: str) -> bool:
+        """Return whether a release with this content digest was deployed."""
+        return any(deployment.content_digest == content_digest for deployment in self._deployments)
+
+    def undone(self, digests: Mapping[int, str]) -> dict[int, Deployed]:
+        """Return the digests that are not an earlier good state: artifact ID to the undoing deployment.
+
+        A regular release can move one artifact forward and revert another, such as a values file. Rolling
+        that release back as a whole restores both, so the reverted artifact does not count as undone.
+        """
+        ended = {
+            pk: self._ended_by[pk, digests[pk]]
+            for pk in self.changes(digests)
+            if (pk, digests[pk]) in self._ended_by
+        }
+        earlier = {pk for pk in ended if digests[pk] in self._stacks[pk]}
+        reversed_too = {ended[pk].number for pk in earlier if ended[pk].kind != ChangeKind.ROLLBACK}
+        return {
+            pk: deployment
+            for pk, deployment in ended.items()
+            if pk not in earlier and deployment.number not in reversed_too
+        }
+
+    def rollback_targets(self, artifact_ids: Collection[int]) -> Iterator[Deployed]:
+        """Yield the earlier good states that change at least one of the artifacts, newest first."""
+        for deployment in reversed(self._deployments):
+            changes = self.changes(deployment.digests)
+            if not changes.isdisjoint(artifact_ids) and not self.undone(deployment.digests):
+                yield deployment
+
+
+def check_rollback(
+    release: Release, versions: Sequence[ArtifactVersion], environment: Environment
+) -> list[str]:
+    """Return why deploying the release is not a rollback; empty if it is one. One query.
+
+    A rollback returns to an earlier good state, or restores the content that is deployed now.
+    """
+    digests = {version.artifact_id: version.digest for version in versions}
+    timeline = Timeline.load(environment.pk, list(digests))
+    if not timeline.was_deployed(release.content_digest):
+        rule = f"A rollback goes to a release that was verified in {environment.name} before"
+        return [f"{rule}; {release.version} never was."]
+    undone = timeline.undone(digests)
+    return [
+        f"A rollback must return to an earlier good state of {environment.name}, but {version} was "
+        f"rolled back by {undone[version.artifact_id].label}. To deploy it again, submit a promotion "
+        "or an emergency change."
+        for version in versions
+        if version.artifact_id in undone
+    ]
