@@ -20,10 +20,12 @@ from releases.baselines.effective import effective_policy
 from releases.dry_run import DryRun, DryRunResult, dry_run_of, obstacles_of
 from releases.eligibility import Approvers, approvers_of
 from releases.findings import GateFinding, findings_of
+from releases.history import check_rollback
 from releases.may_begin import MayBegin, may_begin
 from releases.models import (
     Approval,
     ApprovalDecision,
+    ChangeKind,
     ChangeRequest,
     PolicyVersion,
     ReleaseItem,
@@ -188,6 +190,11 @@ def evaluate(
             *_obstacles(change_request, policy if version else None, approvers),
             *effective.obstacles(change_request.environment),
             *identity.obstacles_of(versions),
+            *(
+                check_rollback(change_request.release, versions, change_request.environment)
+                if change_request.kind == ChangeKind.ROLLBACK
+                else ()
+            ),
             *_seen_by_nobody(change_request, policy, steps),
             *known,
             *(obstacles_of(change_request, dry_run) if dry_run else ()),

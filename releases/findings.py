@@ -13,7 +13,8 @@ from releases.gates import Gate as PolicyGate
 from releases.gates import Item as GateItem
 from releases.gates.excusing import in_words, statements_in, without_excused
 from releases.gates.references import reads
-from releases.models import ChangeRequest, Evidence, ReleaseItem, Waiver
+from releases.history.expired_evidence import BEFORE_ANY_EXPIRY, warn_about_expiry
+from releases.models import ChangeKind, ChangeRequest, Evidence, ReleaseItem, Waiver
 from releases.outcomes import GateVerdict
 from releases.policy_document import Policy, UnknownAuthors
 from releases.standing_reports import NO_REPORTS, Reports, reports_on
@@ -93,6 +94,11 @@ def findings_of(
     )
     named = [(item, gate_item(item)) for item in items]
     asked = [finding for gate in policy.gates for finding in _ask_all(gate, named, seen)]
+    if change_request.kind == ChangeKind.ROLLBACK and not all(one.lets_through for one in asked):
+        judges = judges_of(change_request, policy, items, BEFORE_ANY_EXPIRY)
+        seen = replace(seen, judges=judges, ignores_expiry=True)
+        again = [finding for gate in policy.gates for finding in _ask_all(gate, named, seen)]
+        asked = [warn_about_expiry(*pair) for pair in zip(asked, again, strict=True)]
     return [
         *asked,
         *_verified_before(change_request, policy, items, at),
@@ -115,6 +121,7 @@ class _Seen:
     cards: Cards
     context: Context
     at: datetime
+    ignores_expiry: bool = False
 
 
 def _ask_all(
@@ -156,7 +163,7 @@ def _ask(gate: PolicyGate, item: ReleaseItem, named: GateItem, seen: _Seen) -> G
         named,
         read,
         seen.context,
-        seen.at,
+        BEFORE_ANY_EXPIRY if seen.ignores_expiry else seen.at,
         card.seen if card else None,
         missing=reports.missing,
     )

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
+from itertools import chain
 from typing import Any, Final
 
 from django.db.models import F, Q
@@ -22,6 +23,7 @@ from releases.eligibility import holders_at
 from releases.findings import KNOWN_AUTHORS
 from releases.gates import Context, Gate, Item, evaluate_on_reports
 from releases.gates.references import reads
+from releases.history import Outcomes
 from releases.models import (
     ChangeRequest,
     Contributor,
@@ -134,6 +136,7 @@ class _Past:
     makers: Mapping[int, AbstractSet[int]]
     verified: Mapping[tuple[str, str], datetime]
     """(content digest, environment) → when it was first verified there."""
+    outcomes: Outcomes
 
     @classmethod
     def of(cls, numbers: Sequence[int], policy: Policy, environment: Environment) -> "_Past":
@@ -172,6 +175,7 @@ class _Past:
             results,
             makers,
             _verified(environment, policy, digests),
+            Outcomes(environment.pk, [item.artifact_version for item in chain(*items.values())]),
         )
 
 
@@ -259,7 +263,7 @@ class _Judge:
             to = item.artifact_version
             there = [each for each in request.running or () if each["artifact"] == to.artifact.name]
             steps.append(Step(to, tuple(_present(each, to) for each in there)))
-        return judge_standard(section, request, steps, ())
+        return judge_standard(section, request, steps, (), past.outcomes)
 
     def _ask(self, request: ChangeRequest, policy: Policy, past: _Past, found: Replay) -> None:
         asked_then = {rule["name"] for rule in request.rules}

@@ -54,7 +54,7 @@ def statement_of(
     if standard is not None:
         said["standard"] = dict(standard)
     present = change_request.statement
-    if present is not None and _without(present.document, "running") == said:
+    if present is not None and _binding(present.document) == _binding(said):
         shown = present.document.get("running", change_request.running)
         if shown is None or covers(shown, steps):
             return dict(present.document)
@@ -146,8 +146,15 @@ def _gates_changed(
     return [f"the gate {gate}" + (f" for {item}" if item else "") for gate, item in sorted(changed)]
 
 
-def _without(document: Mapping[str, Any], member: str) -> dict[str, Any]:
-    return {name: value for name, value in document.items() if name != member}
+def _binding(document: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the fields that must not change under an approval.
+
+    Approvals depend on whether a change is standard, not on the list of reasons why it is not.
+    """
+    fields = {name: value for name, value in document.items() if name != "running"}
+    if "standard" in fields and not fields["standard"]["result"]:
+        fields["standard"] = False
+    return fields
 
 
 def reports_behind(gate: Mapping[str, Any]) -> list[str]:

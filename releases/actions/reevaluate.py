@@ -11,6 +11,7 @@ from releases.audit_events import ReleaseEvent
 from releases.baselines.effective import effective_policy
 from releases.clearance.tracking import refresh_clearance
 from releases.evaluation import Evaluation
+from releases.history.superseding import find_superseding
 from releases.locking import lock_change_request
 from releases.models import ChangeKind, ChangeRequest
 from releases.progress import move
@@ -63,13 +64,10 @@ def _missed_its_start(change_request: ChangeRequest, now: datetime, *, by: User)
 
 def _is_overtaken(change_request: ChangeRequest, *, by: User) -> bool:
     """Let the way back that nobody asked for give way to what people have put there since."""
-    if change_request.takes_back is None:
-        return False
-    arrived = ChangeRequest.objects.arrived_since(change_request.takes_back).order_by("deployed_at")
-    newer = arrived.last()
+    newer = find_superseding(change_request)
     if newer is None:
         return False
-    move(change_request, Verb.SUPERSEDE, ReleaseEvent.SUPERSEDED, by=by, by_request=newer.label)
+    move(change_request, Verb.SUPERSEDE, ReleaseEvent.SUPERSEDED, by=by, by_request=newer)
     return True
 
 
