@@ -17,24 +17,29 @@ WHERE state = 'waiting' AND strpos(link, '/actions/runs/') > 0;
 
 
 class Migration(migrations.Migration):
-
     dependencies = [
-        ('deployment_gates', '0002_lent_tokens_and_named_environments'),
-        ('deployments', '0013_replaced_deployments'),
-        ('releases', '0030_pipeline_runs'),
+        ("deployment_gates", "0002_lent_tokens_and_named_environments"),
+        ("deployments", "0013_replaced_deployments"),
+        ("releases", "0030_pipeline_runs"),
         migrations.swappable_dependency(settings.AUTH_USER_MODEL),
     ]
 
     operations = [
         migrations.AddField(
-            model_name='gaterequest',
-            name='asked_by',
-            field=models.ForeignKey(db_index=False, null=True, on_delete=django.db.models.deletion.PROTECT, related_name='+', to=settings.AUTH_USER_MODEL),
+            model_name="gaterequest",
+            name="asked_by",
+            field=models.ForeignKey(
+                db_index=False,
+                null=True,
+                on_delete=django.db.models.deletion.PROTECT,
+                related_name="+",
+                to=settings.AUTH_USER_MODEL,
+            ),
         ),
         migrations.AddField(
-            model_name='gaterequest',
-            name='repository',
-            field=models.CharField(blank=True, db_default='', default='', max_length=500),
+            model_name="gaterequest",
+            name="repository",
+            field=models.CharField(blank=True, db_default="", default="", max_length=500),
         ),
         migrations.RunSQL(BACKFILL, migrations.RunSQL.noop),
     ]
