@@ -54,6 +54,14 @@ class CheckResultSerializer(serializers.Serializer[Any]):
     withheld = serializers.BooleanField(
         help_text="Which exceptions these are is told to those who read the whole log."
     )
+    informational = serializers.BooleanField(
+        source="check.informational",
+        help_text="The check only lists records and does not affect the control's standing.",
+    )
+    listed_count = serializers.IntegerField(
+        help_text="How many records an informational check lists."
+    )
+    listed = ExceptionSerializer(many=True, help_text="The newest of those records.")
 
 
 class ControlSerializer(serializers.Serializer[Any]):

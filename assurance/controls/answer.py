@@ -58,6 +58,8 @@ class Result:
         exceptions: in how many of them the rule does not hold.
         shown: some of those, the newest first; none when the reader may not read whom they concern.
         withheld: whether that is so.
+        listed_count: how many records an informational check lists.
+        listed: some of those, the newest first.
     """
 
     check: Check
@@ -65,6 +67,8 @@ class Result:
     exceptions: int
     shown: Sequence[Departure] = ()
     withheld: bool = False
+    listed_count: int = 0
+    listed: Sequence[Departure] = ()
 
     @property
     def standing(self) -> Standing:
@@ -178,16 +182,21 @@ def results_of(
 def statement_for(checks: Sequence[Check]) -> str:
     """Return one statement that counts them all: the check's place, cases, exceptions, and some of these."""
     cases = [f"cases_{n} AS MATERIALIZED ({check.sql})" for n, check in enumerate(checks)]
-    counts = [_COUNT.format(n=n) for n in range(len(checks))]
+    counts = [
+        _COUNT.format(n=n, **(_LISTED if check.informational else _EXCEPTIONS))
+        for n, check in enumerate(checks)
+    ]
     return f"WITH {', '.join([*shared_parts(checks), *cases])}\n{' UNION ALL '.join(counts)}"
 
 
+_EXCEPTIONS: Final = {"total": "sum(cases)", "reported": "NOT holds"}
+_LISTED: Final = {"total": "count(*)", "reported": "true"}
 _COUNT: Final = """
-SELECT {n}, coalesce(sum(cases), 0)::bigint, coalesce(sum(cases) FILTER (WHERE NOT holds), 0)::bigint,
+SELECT {n}, coalesce({total}, 0)::bigint, coalesce(sum(cases) FILTER (WHERE NOT holds), 0)::bigint,
     (SELECT coalesce(json_agg(e), '[]') FROM (
         SELECT about, id, label, coalesce(to_char(at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'), '')
             AS at, why
-        FROM cases_{n} WHERE NOT holds ORDER BY cases_{n}.at DESC NULLS LAST, id LIMIT %(shown)s) e)::text
+        FROM cases_{n} WHERE {reported} ORDER BY cases_{n}.at DESC NULLS LAST, id LIMIT %(shown)s) e)::text
 FROM cases_{n}
 """
 
@@ -195,6 +204,8 @@ FROM cases_{n}
 def _result(check: Check, cases: int, exceptions: int, listed: Any, *, whole: bool) -> Result:
     withheld = check.of_portal and not whole and exceptions > 0
     departures = [] if withheld else [Departure(**each) for each in orjson.loads(listed)]
+    if check.informational:
+        return Result(check=check, cases=0, exceptions=0, listed_count=cases, listed=departures)
     return Result(
         check=check, cases=cases, exceptions=exceptions, shown=departures, withheld=withheld
     )

@@ -28,6 +28,8 @@ class Check:
         sql: a SELECT of COLUMNS.
         of_portal: whether it is about the whole portal, whichever project is asked about. Whom its
             exceptions concern is then only told to those who read the whole log.
+        informational: whether it only lists records for the auditor. Its rows hold and count as zero cases,
+            so they do not affect the status of a control.
     """
 
     name: str
@@ -37,6 +39,7 @@ class Check:
     sql: str
     needs: Sequence[str] = ()
     of_portal: bool = False
+    informational: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)

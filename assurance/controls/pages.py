@@ -139,13 +139,16 @@ def _shown(request: HttpRequest, answer: Answer) -> Shown:
 
 def _result(result: Result) -> dict[str, Any]:
     label, tone, icon = LOOKS[result.standing]
+    if result.check.informational:
+        label, tone, icon = "For review", "warn" if result.listed else "neutral", "info-circle"
+    records = [*result.shown, *result.listed]
     return {
         "result": result,
         "label": label,
         "tone": tone,
         "icon": icon,
-        "exceptions": [_departure(each) for each in result.shown],
-        "more": result.exceptions - len(result.shown),
+        "exceptions": [_departure(each) for each in records],
+        "more": result.exceptions + result.listed_count - len(records),
     }
 
 

@@ -60,6 +60,15 @@ class GateSeen:
     reports: Sequence[str] = ()
 
 
+@dataclass(frozen=True)
+class PolicyReference:
+    """A policy version, such as `standard v3`, and the audit event that proves it."""
+
+    label: str
+    digest: str
+    event: Event | None
+
+
 @dataclass
 class Decision:
     """How one change request came to be carried out.
@@ -70,6 +79,7 @@ class Decision:
         rules_met: when every approval rule was met, before it was carried out.
         statement_digest: what was signed.
         policy: of the statement: name, version, digest; None when there was none.
+        baselines: the baseline policies in the statement.
         signatures: those that counted.
         gates: of the statement.
         more_reports: further reports about the same things that had come by then.
@@ -82,6 +92,7 @@ class Decision:
     statement_digest: str = ""
     policy: Mapping[str, Any] | None = None
     policy_published: Event | None = None
+    baselines: list[PolicyReference] = field(default_factory=list)
     signatures: list[Signature] = field(default_factory=list)
     gates: list[GateSeen] = field(default_factory=list)
     more_reports: int = 0
@@ -103,8 +114,26 @@ def decision_about(request: ChangeRequest, history: History) -> Decision:
         decision.policy_published = history.keep(
             published.filter(facts__object__label=label).order_by("-pk").first()
         )
+    decision.baselines = _stated_baselines(document, history)
     _add_gates(decision, document.get("gates", []), history)
     return decision
+
+
+def _stated_baselines(document: Mapping[str, Any], history: History) -> list[PolicyReference]:
+    digests = {
+        f"{entry['name']} v{entry['version']}": entry["digest"]
+        for entry in document.get("baselines", ())
+    }
+    if not digests:
+        return []
+    events = history.events(ReleaseEvent.POLICY_PUBLISHED).filter(
+        facts__object__label__in=list(digests)
+    )
+    published = {part_of(event.facts, "object").get("label"): event for event in events}
+    return [
+        PolicyReference(label, digest, history.keep(published.get(label)))
+        for label, digest in digests.items()
+    ]
 
 
 def _read_stream(decision: Decision, history: History) -> None:

@@ -74,6 +74,7 @@ class DecisionSerializer(serializers.Serializer[Any]):
     kind = serializers.CharField()
     statement_digest = serializers.CharField()
     policy = PolicyAtSerializer(allow_null=True, help_text="Under which it was signed.")
+    baselines = PolicyAtSerializer(many=True, help_text="Baseline policies that also applied.")
     submitted = ProofSerializer(allow_null=True)
     rules_met = ProofSerializer(allow_null=True)
     signatures = SignatureAtSerializer(many=True)
@@ -110,6 +111,7 @@ class MomentSerializer(serializers.Serializer[Any]):
     runs = RanSerializer(many=True)
     decision = DecisionSerializer(allow_null=True)
     policy_in_force = PolicyAtSerializer(allow_null=True)
+    baselines = PolicyAtSerializer(many=True)
     being_carried_out = serializers.IntegerField(allow_null=True, help_text="A change request.")
     rights = RightSerializer(many=True)
     problems = serializers.ListField(
@@ -130,6 +132,7 @@ def document_of(moment: Moment) -> dict[str, Any]:
         "runs": [_ran(each) for each in running.runs],
         "decision": _decision(moment.decision) if moment.decision else None,
         "policy_in_force": _policy(moment.policy_label, moment.policy_digest, moment.policy),
+        "baselines": [_policy(row.label, row.digest, row.event) for row in moment.baselines],
         "being_carried_out": moment.under_way[0] if moment.under_way else None,
         "rights": [
             {
@@ -176,6 +179,7 @@ def _decision(decision: Decision) -> dict[str, Any]:
         and _policy(
             f"{policy['name']} v{policy['version']}", policy["digest"], decision.policy_published
         ),
+        "baselines": [_policy(row.label, row.digest, row.event) for row in decision.baselines],
         "submitted": _proof(decision.submitted),
         "rules_met": _proof(decision.rules_met),
         "signatures": [

@@ -7,7 +7,14 @@ from typing import Final
 
 from django.utils import timezone
 
-from assurance.moment.decision import Decision, decision_about, policy_in_force, under_way
+from assurance.moment.baselines import baselines_at
+from assurance.moment.decision import (
+    Decision,
+    PolicyReference,
+    decision_about,
+    policy_in_force,
+    under_way,
+)
 from assurance.moment.history import History, data_of
 from assurance.moment.rights import Right, administrators, rights_in
 from assurance.moment.running import Running, what_ran
@@ -29,6 +36,7 @@ class Moment:
         running: what ran.
         decision: how that was decided; None when nothing ran.
         policy: the entry that put the policy in force that held then.
+        baselines: the baseline policies that applied then.
         under_way: the number of the request that was being carried out, and the entry of its beginning.
         rights: who might do what.
         administrators: who may do everything but sign.
@@ -40,6 +48,7 @@ class Moment:
     running: Running
     decision: Decision | None
     policy: Event | None
+    baselines: Sequence[PolicyReference]
     under_way: tuple[int, Event] | None
     rights: Sequence[Right]
     administrators: Sequence[User] = field(default_factory=list)
@@ -100,6 +109,7 @@ def moment_of(environment: Environment, at: datetime, reach: Reach) -> Moment:
         running,
         decision,
         policy_in_force(environment, history),
+        baselines_at(environment, history),
         under_way(environment, history),
         rights_in(environment, history),
         administrators(history),

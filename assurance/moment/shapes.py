@@ -28,6 +28,10 @@ def _texts(value: Any) -> bool:
     return isinstance(value, list) and all(map(_text, value))
 
 
+def _numbers(value: Any) -> bool:
+    return isinstance(value, list) and all(map(_number, value))
+
+
 def _time(value: Any) -> bool:
     try:
         return datetime.fromisoformat(value).tzinfo is not None
@@ -77,6 +81,13 @@ _SHAPES: Final[Mapping[str, Mapping[str, Shape]]] = {
     ReleaseEvent.ALL_RULES_MET: {
         "data.statement_digest": _or_none(_text),
         "data.counted": _or_none(_counted),
+    },
+    ReleaseEvent.BASELINE_ACTIVATED: {
+        "data.policy": _text,
+        "data.digest": _text,
+        "data.tiers": _texts,
+        "data.risk_tiers": _texts,
+        "data.project_ids": _numbers,
     },
     ReleaseEvent.EVIDENCE_ADDED: {"object.digest": _or_none(_text)},
     CatalogEvent.PROJECT_CREATED: {"data.first_role": _or_none(_text)},

@@ -20,8 +20,10 @@ _COLUMNS: Final = {
     "label": "Its name for people",
     "at": "When the case began (UTC); empty when it is of no time",
     "holds": "Y when the rule holds in this case, N when it is an exception",
-    "why": "What is wrong if the rule does not hold; to be read only beside an N",
-    "cases": "How many cases the line stands for: 1, but in lists that count many at once",
+    "why": "What is wrong if the rule does not hold; to be read only beside an N. In an "
+    "informational list: the details of the record",
+    "cases": "How many cases the line stands for: 1, but in lists that count many at once; 0 in an "
+    "informational list",
 }
 
 
@@ -77,6 +79,7 @@ def _document(answer: Answer) -> dict[str, Any]:
                 "cases": each.cases,
                 "exceptions": each.exceptions,
                 "standing": str(each.standing),
+                **({"listed_count": each.listed_count} if each.check.informational else {}),
             }
             for each in answer.results
         ],

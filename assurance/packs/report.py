@@ -156,7 +156,9 @@ def _control(control: Mapping[str, Any] | None) -> dict[str, Any] | None:
         "asks": control["asks"],
         "left_to": control["left_to"],
         "checks": [
-            [each["title"], each["counted"], str(each["cases"]), str(each["exceptions"])]
+            [each["title"], each["counted"], str(each["listed_count"]), "for review"]
+            if "listed_count" in each
+            else [each["title"], each["counted"], str(each["cases"]), str(each["exceptions"])]
             for each in control["checks"]
         ],
     }

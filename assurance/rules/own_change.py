@@ -45,26 +45,33 @@ FROM standing s GROUP BY s.number, s.label, s.at
 """,
 )
 
-# People are matched with authors by the names under which the portal knows them today.
+# The contributors are the people whom the approval gate itself excluded (releases.eligibility), so the report
+# cannot miss a kind of author that the gate knows. The rest of the query finds authors whose address or login
+# was linked to their account only after the deployment. As in the gate, an author is one account: the first
+# name that matches decides, and a linked identity takes precedence over an account's own address.
 OF_MAKERS: Final = Check(
     name="makers-did-not-sign",
     title="Nobody signed what they sealed, wrote or registered",
     cases="changes carried out",
-    source=(*_TABLES, "catalog_artifactversion", "catalog_identity"),
+    source=(*_TABLES, "releases_contributor", "catalog_artifactversion", "catalog_identity"),
     needs=("carried", "changes", "standing"),
     sql="""
 WITH names AS (
-    SELECT id AS person_id, 'email' AS kind, lower(email) AS name FROM catalog_user WHERE email <> ''
-    UNION SELECT user_id, kind, lower(value) FROM catalog_identity
+    SELECT id AS person_id, 'email' AS kind, lower(email) AS name, false AS linked
+    FROM catalog_user WHERE email <> ''
+    UNION SELECT user_id, kind, lower(value), true FROM catalog_identity
 ), authors AS (
-    SELECT DISTINCT c.number, n.kind, lower(n.name) AS name
+    SELECT DISTINCT c.number, author, n.kind, lower(n.name) AS name, n.rank
     FROM changes c JOIN releases_releaseitem i ON i.release_id = c.release_id
         JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
         CROSS JOIN LATERAL jsonb_array_elements(v.authors) author
-        CROSS JOIN LATERAL (VALUES ('email', author ->> 'email'), ('scm_login', author ->> 'login'),
-            ('mlflow', author ->> 'mlflow')) n (kind, name)
+        CROSS JOIN LATERAL (VALUES ('email', author ->> 'email', 1), ('scm_login', author ->> 'login', 2),
+            ('mlflow', author ->> 'mlflow', 3)) n (kind, name, rank)
 ), makers AS (
-    SELECT a.number, n.person_id FROM authors a JOIN names n ON n.kind = a.kind AND n.name = a.name
+    SELECT c.number, k.person_id FROM changes c JOIN releases_contributor k ON k.change_request_id = c.number
+    UNION (SELECT DISTINCT ON (a.number, a.author) a.number, n.person_id
+        FROM authors a JOIN names n ON n.kind = a.kind AND n.name = a.name
+        ORDER BY a.number, a.author, a.rank, n.linked DESC)
     UNION SELECT number, sealed_by_id FROM changes
     UNION SELECT c.number, v.registered_by_id FROM changes c
         JOIN releases_releaseitem i ON i.release_id = c.release_id
@@ -73,7 +80,8 @@ WITH names AS (
 )
 SELECT 'change-request' AS about, s.number::text AS id, s.label, s.at,
     NOT bool_or(m.person_id IS NOT NULL) AS holds,
-    'Who sealed, wrote or registered something in it also signed it.' AS why, 1::bigint AS cases
+    'An approver also contributed to the change, for example as an author or the release creator.' AS why,
+    1::bigint AS cases
 FROM standing s LEFT JOIN makers m ON m.number = s.number AND m.person_id = s.person_id
 GROUP BY s.number, s.label, s.at
 """,

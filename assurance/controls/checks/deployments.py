@@ -9,19 +9,23 @@ from typing import Final
 from assurance.controls.check import Check, CheckSource
 from assurance.controls.checks.log import IN_PERIOD, IN_PROJECTS
 from assurance.in_environment import IN_ENVIRONMENT
-from assurance.rules import approved_first, emergency_reviewed, own_change
+from assurance.rules import approved_first, emergency_reviewed, own_change, production_approved
 from releases.outcomes import GateVerdict
 
+# Editing the tier before or after a deployment must not take it out of the production checks.
 _CARRIED: Final = f"""
 SELECT d.id AS deployment, d.state, d.started_at, d.finished_at, cr.number,
     'change-request/' || cr.number AS stream, cr.kind, cr.release_id, cr.requested_by_id,
-    cr.policy_version_id, cr.statement_id, r.sealed_by_id, en.id AS environment_id, en.tier,
+    cr.policy_version_id, cr.statement_id, r.sealed_by_id, en.id AS environment_id,
+    CASE WHEN st.document #>> '{{environment,tier}}' = 'production'
+        THEN 'production' ELSE en.tier END AS tier,
     en.position, cr.project_id
 FROM deployments_deployment d
     JOIN releases_changerequest cr ON cr.number = d.change_request_id
     JOIN releases_release r ON r.id = cr.release_id
     JOIN catalog_environment en ON en.id = d.environment_id
     JOIN catalog_project p ON p.id = cr.project_id
+    LEFT JOIN releases_statement st ON st.id = cr.statement_id
 WHERE {IN_PERIOD.format("d.started_at")} AND {IN_PROJECTS.format("p.slug")}
     AND {IN_ENVIRONMENT}
 """
@@ -161,9 +165,12 @@ SOURCE: Final = CheckSource(
         "changes": _CHANGES,
         "standing": _STANDING,
         "models": _MODELS,
+        **production_approved.SHARED,
     },
     checks=(
         approved_first.CHECK,
+        production_approved.CHECK,
+        production_approved.STANDARD_CHANGES,
         Check(
             name="signed-before-deployment",
             title="Every signature that counts was given before the work began",

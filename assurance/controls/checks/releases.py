@@ -1,10 +1,12 @@
 """What policies and signatures show of controls; see assurance.controls.check."""
 
+import json
 from typing import Final
 
 from assurance.controls.check import Check, CheckSource
 from assurance.controls.checks.log import IN_PERIOD, IN_PROJECTS
 from assurance.in_environment import IN_ENVIRONMENT
+from releases.policy_presets import known_presets
 
 REVIEWED_WITHIN_DAYS: Final = 92
 """A quarter: a project whose access nobody looked through for longer is an exception, a new one is not."""
@@ -12,7 +14,7 @@ REVIEWED_WITHIN_DAYS: Final = 92
 _ACTIVATIONS: Final = f"""
 SELECT a.id, a.activated_at, a.activated_by_id, p.slug || '/' || en.name AS place,
     'environment/' || en.id AS stream, pol.name || ' v' || pv.number AS policy,
-    pv.created_by_id, pv.published_by_id, pv.digest
+    pv.created_by_id, pv.published_by_id, pv.digest, pv.document
 FROM releases_policyactivation a
     JOIN releases_policyversion pv ON pv.id = a.policy_version_id
     JOIN releases_policy pol ON pol.id = pv.policy_id
@@ -30,9 +32,16 @@ SELECT 'environment' AS about, a.place AS id, a.policy || ' in ' || a.place AS l
 FROM activations a
 """
 
-_BY_OTHERS: Final = """
+# Nobody in the organization wrote a preset. The setup wizard adds the promotion order as `requires`, which
+# no preset has and which can only tighten it. Hex keeps quotes and percent signs out of the SQL.
+_PRESETS: Final = (
+    json.dumps([preset["document"] for preset in known_presets().values()]).encode().hex()
+)
+
+_BY_OTHERS: Final = f"""
 SELECT 'environment' AS about, a.place AS id, a.policy || ' in ' || a.place AS label, a.activated_at AS at,
-    a.activated_by_id <> a.created_by_id AS holds,
+    a.activated_by_id <> a.created_by_id OR a.document - 'requires' IN (
+        SELECT jsonb_array_elements(convert_from(decode('{_PRESETS}', 'hex'), 'UTF8')::jsonb)) AS holds,
     'Whoever wrote this version also put it in force.' AS why, 1::bigint AS cases
 FROM activations a
 """
@@ -45,6 +54,15 @@ SELECT 'environment' AS about, p.slug || '/' || en.name AS id, p.slug || '/' || 
     'No policy is in force there. Nothing can be carried out without one.' AS why, 1::bigint AS cases
 FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id
 WHERE {IN_PROJECTS.format("p.slug")} AND {IN_ENVIRONMENT}
+"""
+
+_UNPROTECTED: Final = f"""
+SELECT 'environment' AS about, p.slug || '/' || en.name AS id, p.slug || '/' || en.name AS label,
+    en.created_at AS at, true AS holds,
+    'Not protected now: one person can change its policy, target or approvers.' AS why, 0::bigint AS cases
+FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id
+WHERE en.tier = 'production' AND NOT en.protected AND en.retired_at IS NULL AND p.archived_at IS NULL
+    AND {IN_PROJECTS.format("p.slug")} AND {IN_ENVIRONMENT}
 """
 
 _SIGNATURES: Final = f"""
@@ -128,6 +146,14 @@ SOURCE: Final = CheckSource(
             cases="environments",
             source=("catalog_environment", "releases_policyactivation"),
             sql=_GOVERNED,
+        ),
+        Check(
+            name="unprotected-production",
+            title="Production environments that are not protected",
+            cases="unprotected production environments",
+            source=("catalog_environment",),
+            sql=_UNPROTECTED,
+            informational=True,
         ),
         Check(
             name="signatures-complete",

@@ -50,6 +50,9 @@ controls:
     shown_by:
       - reasons-given
       - approved-before-deployment
+      - production-changes-approved
+      - standard-changes
+      - unprotected-production
       - signed-before-deployment
       - requester-did-not-sign
       - makers-did-not-sign

@@ -46,13 +46,16 @@ controls:
   - id: A.8.31
     title: Development, test and production are apart
     asks: What is developed and tested is kept away from production, and gets there only by the way that is meant for it.
-    shown_by: [production-apart, tried-before-production, approved-before-deployment]
+    shown_by: [production-apart, tried-before-production, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production]
   - id: A.8.32
     title: Changes are managed
     asks: Changes are asked for, judged, tested, authorised and recorded, emergencies too, with a way back.
     shown_by:
       - reasons-given
       - approved-before-deployment
+      - production-changes-approved
+      - standard-changes
+      - unprotected-production
       - requester-did-not-sign
       - makers-did-not-sign
       - gates-let-through

@@ -7,7 +7,7 @@ controls:
   - id: 6.5.1
     title: Changes to production follow a procedure
     asks: Each change has a reason, a judgement of its effect on security, an approval, tests, and a way back.
-    shown_by: [reasons-given, approved-before-deployment, makers-did-not-sign, gates-let-through, evidence-attached, outcomes-recorded]
+    shown_by: [reasons-given, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, makers-did-not-sign, gates-let-through, evidence-attached, outcomes-recorded]
   - id: 6.5.2
     title: After a significant change the requirements are confirmed again
     asks: Once a significant change is complete, all requirements that apply are confirmed to be in place.

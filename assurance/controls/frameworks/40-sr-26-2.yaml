@@ -25,7 +25,7 @@ controls:
   - id: change
     title: Changes to models are controlled
     asks: A new version of a model is approved before it decides anything, and what runs is what was approved.
-    shown_by: [approved-before-deployment, bound-to-what-was-signed, outcomes-recorded]
+    shown_by: [approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, bound-to-what-was-signed, outcomes-recorded]
   - id: monitoring
     title: Models are watched while they are used
     asks: Performance, drift and outcomes are watched, and the intervals are justified.

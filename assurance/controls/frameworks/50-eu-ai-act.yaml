@@ -45,7 +45,7 @@ controls:
   - id: Art.17
     title: There is a quality management system
     asks: Written procedures cover changes, testing before, during and after development, and who answers for what.
-    shown_by: [environments-governed, policies-activated-by-event, approved-before-deployment, evidence-attached]
+    shown_by: [environments-governed, policies-activated-by-event, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, evidence-attached]
     left_to: The rest of the quality management system is the provider's.
   - id: Art.18
     title: Documents are kept for ten years

@@ -29,7 +29,7 @@ controls:
   - id: 11.10(f)
     title: Steps happen in the order that is allowed
     asks: The system enforces the sequence of steps.
-    shown_by: [approved-before-deployment, signed-before-deployment]
+    shown_by: [approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, signed-before-deployment]
   - id: 11.10(g)
     title: Authority is checked
     asks: Only those who may sign, change or carry out do so.

@@ -20,7 +20,7 @@ controls:
   - id: Art.9(4)(e)
     title: Changes are managed
     asks: Changes are recorded, tested, assessed, approved, carried out and verified in a controlled manner.
-    shown_by: [reasons-given, approved-before-deployment, makers-did-not-sign, gates-let-through, evidence-attached, tried-before-production, outcomes-recorded, digests-compared]
+    shown_by: [reasons-given, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, makers-did-not-sign, gates-let-through, evidence-attached, tried-before-production, outcomes-recorded, digests-compared]
   - id: Art.10
     title: Anomalies are detected
     asks: There are ways to detect what is out of the ordinary, and they are tested.

@@ -101,7 +101,11 @@ SELECT 'CR-' || c.number AS change_request, c.project, c.environment, en.tier,
     t.approved_first AS approval_before_deployment,
     coalesce(w.gates, 0) AS gates_waived,
     coalesce(t.events, 0) AS events, coalesce(t.unsealed, 0) AS unsealed_events,
-    t.first_leaf, t.last_leaf
+    t.first_leaf, t.last_leaf,
+    (SELECT coalesce(string_agg((b ->> 'name') || ' v' || (b ->> 'version') || ' ' || (b ->> 'digest'),
+            '; ' ORDER BY b ->> 'name'), '')
+        FROM jsonb_array_elements(st.document -> 'baselines') b) AS baselines,
+    coalesce(st.document #> '{{standard,result}}' = 'true', false) AS standard_change
 FROM chosen c
     JOIN releases_changerequest cr ON cr.number = c.number
     JOIN catalog_project p ON p.id = cr.project_id
@@ -263,6 +267,7 @@ _COLUMNS: Final = {
     "approver_is_sealer": "Y when one of them had sealed the release: must not be",
     "artifact": "Name of the artifact",
     "authors": "How many authors of it are known; who they are, the portal compares and a pack does not tell",
+    "baselines": "Name, version and digest of each baseline policy that also applied",
     "build_url": "Where it was built",
     "change_request": "Its label",
     "compensated": "Y when they said what is done instead; the log's entry has the words",
@@ -313,6 +318,7 @@ _COLUMNS: Final = {
     "sha256": "SHA-256 of the report's bytes",
     "signed_at": "When its owner signed it (UTC); empty while it is open",
     "size": "Bytes",
+    "standard_change": "Y when the policy classified it as a standard change, which needs no approval",
     "state": "How it stands",
     "statement_digest": "SHA-256 of what was signed: release, environment, target, policy, gates and kind",
     "summary": "What the report says, in a sentence",

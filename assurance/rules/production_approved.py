@@ -1,0 +1,50 @@
+"""A production change needs an approval, unless its policy classified it as a standard change.
+
+`approved_first` is not enough: a policy without approval rules has all of its rules met.
+"""
+
+from typing import Final
+
+from assurance.controls.check import Check
+
+_TABLES: Final = ("deployments_deployment", "releases_changerequest", "releases_statement")
+
+_PRODUCTION_CHANGES: Final = """
+SELECT c.*, EXISTS (SELECT FROM standing s WHERE s.number = c.number) AS approved,
+    coalesce(st.document #> '{standard,result}' = 'true', false) AS standard,
+    coalesce((st.document #>> '{policy,name}') || ' v' || (st.document #>> '{policy,version}'), '(none)')
+        AS policy
+FROM changes c LEFT JOIN releases_statement st ON st.id = c.statement_id
+WHERE c.tier = 'production'
+"""
+
+SHARED: Final = {"production_changes": _PRODUCTION_CHANGES}
+_NEEDS: Final = ("carried", "changes", "standing", *SHARED)
+
+CHECK: Final = Check(
+    name="production-changes-approved",
+    title="Every production change was approved by a person or was a standard change",
+    cases="production changes",
+    source=(*_TABLES, "releases_approval"),
+    needs=_NEEDS,
+    sql="""
+SELECT about, key AS id, label, at, approved OR standard AS holds,
+    'This ' || kind || ' was deployed without approval under the policy ' || policy
+        || ' and was not a standard change.' AS why, 1::bigint AS cases
+FROM production_changes
+""",
+)
+
+STANDARD_CHANGES: Final = Check(
+    name="standard-changes",
+    title="Standard changes deployed to production without approval",
+    cases="standard changes",
+    source=_TABLES,
+    needs=_NEEDS,
+    informational=True,
+    sql="""
+SELECT about, key AS id, label, at, true AS holds,
+    'Standard change under the policy ' || policy || '.' AS why, 0::bigint AS cases
+FROM production_changes WHERE standard AND NOT approved
+""",
+)
