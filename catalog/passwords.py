@@ -10,6 +10,8 @@ from catalog.validation import check_text
 LONGEST = 128
 """Characters: hashing takes as long as the password is."""
 
+TEMPORARY_PASSWORD = "Your password is temporary. Change it at /accounts/password/change/ first."  # noqa: S105 -- an error message
+
 
 def check_password(password: str, person: User) -> None:
     """Let a password for this person pass, or refuse it.

@@ -1,18 +1,24 @@
 """Who signed in with a password that somebody else chose is asked for their own before anything else."""
 
 from collections.abc import Callable
+from http import HTTPStatus
 from typing import Final
 
 from django.conf import settings
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
 
-WITHOUT: Final = ("/accounts/", "/api/", "/cli/", "/livez", "/readyz", "/metrics")
+from catalog.errors import NotPermitted
+from catalog.passwords import TEMPORARY_PASSWORD
+from portal.api import errors
+from portal.middleware import bears_a_token
+
+WITHOUT: Final = ("/accounts/", "/cli/", "/livez", "/readyz", "/metrics")
 """Signing in and out, changing the password, and what is no page."""
 
 
 class GivenPasswordMiddleware:
-    """Lead to the page on which they choose it."""
+    """Redirect such a session to the password page, and deny it access to the API."""
 
     def __init__(self, get_response: Callable[[HttpRequest], HttpResponse]) -> None:
         self.get_response = get_response
@@ -20,7 +26,10 @@ class GivenPasswordMiddleware:
 
     def __call__(self, request: HttpRequest) -> HttpResponse:
         """Answer the request."""
-        is_page = not request.path.startswith(self._without)
-        if is_page and getattr(request.user, "password_is_given", False):
-            return redirect("account_change_password")
-        return self.get_response(request)
+        if bears_a_token(request) or request.path.startswith(self._without):
+            return self.get_response(request)
+        if not getattr(request.user, "password_is_given", False):
+            return self.get_response(request)
+        if request.path.startswith("/api/"):
+            return errors.response(HTTPStatus.FORBIDDEN, NotPermitted.code, TEMPORARY_PASSWORD)
+        return redirect("account_change_password")

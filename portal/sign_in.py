@@ -3,6 +3,7 @@
 from typing import Any
 
 from allauth.account.adapter import DefaultAccountAdapter
+from django.core.exceptions import ValidationError
 from django.http import HttpRequest
 from django.urls import reverse
 
@@ -42,6 +43,12 @@ class ClosedAccountAdapter(DefaultAccountAdapter):  # type: ignore[misc]  # alla
     def get_password_change_redirect_url(self, request: HttpRequest) -> str:
         """Go on to the work: at the first sign-in the password was only in its way."""
         return reverse("portal:inbox")
+
+    def clean_password(self, password: str, user: User | None = None) -> str:
+        """Reject the temporary password as its own replacement: someone else knows it."""
+        if user is not None and user.password_is_given and user.check_password(password):
+            raise ValidationError("Choose a password that differs from the temporary one.")
+        return str(super().clean_password(password, user))
 
     def set_password(self, user: User, password: str) -> None:
         """Set the password that somebody chose for themselves."""

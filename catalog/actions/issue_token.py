@@ -14,6 +14,7 @@ from catalog.authority import require_superuser
 from catalog.errors import InvalidInput, NotPermitted
 from catalog.locking import locked
 from catalog.models import ApiToken, TokenScope, User, UserKind
+from catalog.passwords import TEMPORARY_PASSWORD
 from catalog.permissions import Permission, require
 from catalog.tokens import new_token
 from catalog.validation import check_fields
@@ -47,6 +48,8 @@ def issue_token(
         InvalidInput: a field does not fit, or the account is deactivated.
     """
     account = locked(account)
+    if by.password_is_given and within is None:
+        raise NotPermitted(TEMPORARY_PASSWORD)
     _permit(account, by)
     wanted = check_scopes(scopes)
     _permit_scopes(account, wanted, within, by)
