@@ -135,13 +135,27 @@ def require(permission: Permission, user: User, on: Project | Environment) -> No
         WrongMoment: the environment was retired, or the project archived.
         NotPermitted: the account does not hold the permission there.
     """
+    is_allowed = allowed(user, permission, on)
+    if not is_allowed:
+        _require_visible(permission, user, on)
     check_in_use(on, permission)
-    if not allowed(user, permission, on):
+    if not is_allowed:
         noun = "environment" if isinstance(on, Environment) else "project"
         verb = TITLES[permission]
         raise NotPermitted(
             f"You may not {verb} in the {noun} {on}. The project's administrators can give you a role that "
             "allows it.",
+            extra={"permission": permission.codename},
+        )
+
+
+def _require_visible(permission: Permission, user: User, on: Project | Environment) -> None:
+    """Deny without naming the project: a shared freeze or quarantine can lead to a hidden one."""
+    project = on.project if isinstance(on, Environment) else on
+    if not allowed(user, Permission.VIEW_PROJECT, project):
+        raise NotPermitted(
+            f"You may not {TITLES[permission]} in a project that you have no role in. Ask an "
+            "administrator for access.",
             extra={"permission": permission.codename},
         )
 

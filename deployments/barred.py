@@ -29,7 +29,7 @@ def barred_in(places: Iterable[tuple[Environment, Now]]) -> dict[int, list[BarOn
     bars = list(Bar.objects.standing().filter(digest__in=digests).order_by("pk")) if digests else []
     return {
         environment.pk: [
-            BarOn(_name_in(now, bar.digest), bar)
+            BarOn(_name_in(now, bar.digest), bar, environment.project_id)
             for bar in bars
             if bar.digest in now.barred
             and (bar.everywhere or bar.project_id == environment.project_id)

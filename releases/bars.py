@@ -19,11 +19,14 @@ class BarOn:
 
     what: str
     bar: Bar
+    project_id: int
+    """The project of the release; the label of another project's quarantine is not shown there."""
 
     @property
     def plain(self) -> str:
         """The sentence without anything that somebody typed, for the log."""
-        known_as = "" if self._is_its_name else f", as {self.bar.label}"
+        is_foreign = self.bar.project_id != self.project_id
+        known_as = "" if self._is_its_name or is_foreign else f", as {self.bar.label}"
         return f"{self.what} {IS_BARRED}{known_as}"
 
     @property
@@ -41,13 +44,13 @@ def bars_on(release: Release, versions: Sequence[ArtifactVersion]) -> list[BarOn
     names = {version.digest: str(version) for version in versions}
     names[release.content_digest] = f"Release {release.version}"
     found = Bar.objects.on(names.keys(), release.project_id).order_by("pk")
-    return [BarOn(names[each.digest], each) for each in found]
+    return [BarOn(names[each.digest], each, release.project_id) for each in found]
 
 
 def bars_on_version(version: ArtifactVersion) -> list[BarOn]:
     """Return the bars that stand on one version; one query."""
     found = Bar.objects.standing().on([version.digest], version.artifact.project_id)
-    return [BarOn(str(version), each) for each in found.order_by("pk")]
+    return [BarOn(str(version), each, version.artifact.project_id) for each in found.order_by("pk")]
 
 
 def standing(bars: Sequence[BarOn]) -> list[BarOn]:

@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from django.db.models import Prefetch
 from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -13,7 +14,7 @@ from catalog.api.describe import call
 from catalog.api.endpoint import Endpoint, one
 from catalog.api.strict import LARGEST_ID, Moment, StrictSerializer, Text
 from catalog.errors import InvalidInput
-from catalog.models import Absence, Membership, Project, User
+from catalog.models import Absence, Deputy, Membership, Project, User
 from catalog.models import TokenScope as Scope
 
 
@@ -93,7 +94,9 @@ class EndAbsenceView(Endpoint):
     def post(self, request: Request, pk: int) -> Response:
         """Deputies have their role no longer, at once."""
         found = one(_visible(self).filter(pk=pk), f"no absence {pk}")
-        return Response(AbsenceSerializer(end_absence(found, by=self.caller)).data)
+        # The action needs every delegate, including those in projects that the caller cannot see.
+        found.ended_at = end_absence(Absence.objects.get(pk=pk), by=self.caller).ended_at
+        return Response(AbsenceSerializer(found).data)
 
 
 class DeputiesView(Endpoint):
@@ -124,9 +127,10 @@ class DeputiesView(Endpoint):
 
 def _visible(view: Endpoint) -> Any:
     absences = Absence.objects.visible_to(view.caller).select_related("person")
-    return absences.prefetch_related(
-        "deputies__person", "deputies__stands_for__project", "deputies__stands_for__role"
-    )
+    deputies = Deputy.objects.filter(
+        stands_for__project__in=Project.objects.visible_to(view.caller)
+    ).select_related("person", "stands_for__project", "stands_for__role")
+    return absences.prefetch_related(Prefetch("deputies", deputies))
 
 
 def _person(name: str) -> User:

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Any
 
 from django.conf import settings
 from django.db import models
+from django.db.models.functions import Left
 
 from catalog.models.artifact import DIGEST
 from catalog.models.project import Project
@@ -27,6 +28,24 @@ class BarQuerySet(models.QuerySet["Bar"]):
         """Return those that hold in the projects this account may see."""
         return self.filter(
             models.Q(everywhere=True) | models.Q(project__in=Project.objects.visible_to(user))
+        )
+
+    def redacted_for(self, user: "User") -> "BarQuerySet":
+        """Return the visible ones with ``visible_project`` and ``visible_label``.
+
+        A quarantine for all projects shows its digest and reason to everyone. Its project and its label
+        there are shown only to users who can see that project.
+        """
+        is_visible = models.Q(project__in=Project.objects.visible_to(user))
+        return self.visible_to(user).annotate(
+            visible_project=models.Case(
+                models.When(is_visible, then="project__slug"), default=models.Value("")
+            ),
+            visible_label=models.Case(
+                models.When(is_visible, then="label"),
+                default=Left("digest", len("sha256:") + 12),
+                output_field=models.CharField(),
+            ),
         )
 
     def standing(self) -> "BarQuerySet":

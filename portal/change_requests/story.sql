@@ -110,7 +110,10 @@ SELECT json_build_object(
     ),
     -- What has not begun says so itself: it is blocked.
     'barred', CASE WHEN cr.state IN ('deploying', 'verifying', 'deployed') THEN (
-        SELECT json_agg(b.label || ': ' || b.reason ORDER BY b.id) FROM catalog_bar b
+        SELECT json_agg(
+            CASE WHEN b.project_id = cr.project_id THEN b.label ELSE left(b.digest, 19) END
+            || ': ' || b.reason ORDER BY b.id
+        ) FROM catalog_bar b
         WHERE b.lifted_at IS NULL AND (b.everywhere OR b.project_id = cr.project_id)
           AND b.digest = ANY(r.content_digest::text || ARRAY(
               SELECT v.digest::text FROM releases_releaseitem i

@@ -95,5 +95,5 @@ class LiftBar(PageAction, BarPage):
 
 
 def _visible(page: Page) -> "QuerySet[Bar]":
-    bars = Bar.objects.visible_to(page.caller)
+    bars = Bar.objects.redacted_for(page.caller)
     return bars.select_related("project", "barred_by", "lifted_by")

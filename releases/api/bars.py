@@ -26,9 +26,12 @@ class BarSerializer(serializers.Serializer[Any]):
         help_text="Of the artifact version, or of the release's content; see `kind`."
     )
     label = serializers.CharField(  # type: ignore[assignment]  # a field's name that the base class uses otherwise
-        help_text="What it was called where it was barred."
+        source="visible_label",
+        help_text="Its name where it was barred; the short digest if you cannot see that project.",
     )
-    project = serializers.CharField(source="project.slug")
+    project = serializers.CharField(
+        source="visible_project", help_text="Empty if you cannot see the project."
+    )
     everywhere = serializers.BooleanField(help_text="It holds in all other projects too.")
     reason = serializers.CharField()
     barred_by = serializers.CharField(source="barred_by.username")
@@ -54,7 +57,7 @@ class LiftSerializer(StrictSerializer):
 class BarFilter(filters.FilterSet):
     """Which bars."""
 
-    project = filters.CharFilter("project__slug")
+    project = filters.CharFilter("visible_project")
     digest = filters.CharFilter("digest")
     standing = filters.BooleanFilter("lifted_at", lookup_expr="isnull")
 
@@ -97,7 +100,7 @@ class LiftBarView(Endpoint):
         """Needs ``bar_content`` there. Whoever signed before signs again."""
         found = one(_visible(self).filter(pk=pk), f"no bar {pk}")
         lifted = lift_bar(found, **self.body(LiftSerializer), by=self.caller)
-        return Response(BarSerializer(lifted).data)
+        return Response(_serialize(self, lifted))
 
 
 class BarReleaseView(Endpoint):
@@ -119,7 +122,7 @@ class BarReleaseView(Endpoint):
         visible = Release.objects.visible_to(self.caller).select_related("project")
         release = one(visible.filter(pk=pk), f"no release {pk}")
         made = bar(release, **self.body(NewBarSerializer), by=self.caller)
-        return Response(BarSerializer(made).data, status=201)
+        return Response(_serialize(self, made), status=201)
 
 
 class BarVersionView(Endpoint):
@@ -143,8 +146,12 @@ class BarVersionView(Endpoint):
         )
         version = one(visible.filter(pk=pk), f"no artifact version {pk}")
         made = bar(version, **self.body(NewBarSerializer), by=self.caller)
-        return Response(BarSerializer(made).data, status=201)
+        return Response(_serialize(self, made), status=201)
+
+
+def _serialize(view: Endpoint, row: Bar) -> Any:
+    return BarSerializer(_visible(view).get(pk=row.pk)).data
 
 
 def _visible(view: Endpoint) -> Any:
-    return Bar.objects.visible_to(view.caller).select_related("project", "barred_by", "lifted_by")
+    return Bar.objects.redacted_for(view.caller).select_related("project", "barred_by", "lifted_by")

@@ -1,0 +1,75 @@
+"""Objects that span projects do not name the projects that the caller cannot see."""
+
+from datetime import timedelta
+
+import pytest
+from django.utils import timezone
+
+from catalog.actions.announce_absence import announce_absence
+from catalog.actions.name_deputy import name_deputy
+from catalog.actions.set_portal_permissions import set_portal_permissions
+from catalog.models import Membership
+from releases.actions.bar import bar
+from releases.actions.set_period import set_period
+from releases.bars import bars_on_version
+from tests import factories
+from tests.support.callers import client_of
+
+
+def until_tomorrow():
+    return {"starts_at": timezone.now(), "ends_at": timezone.now() + timedelta(days=1)}
+
+
+@pytest.fixture
+def quarantine(world):
+    return bar(world.version(), reason="It has a backdoor.", everywhere=True, by=factories.admin())
+
+
+def test_a_global_quarantine_hides_its_project_and_label(world, lena, quarantine):
+    api = client_of(lena)
+    (row,) = api.get("/api/v1/bars/").json()["results"]
+    assert (row["project"], row["label"]) == ("", quarantine.digest[:19])
+    assert row["reason"] == "It has a backdoor."
+    assert api.get("/api/v1/bars/?project=payments").json()["results"] == []
+    denied = api.post(f"/api/v1/bars/{quarantine.pk}/lift/", {"reason": "Fixed."})
+    assert denied.status_code == 403
+    assert "payments" not in denied.text.lower()
+    (row,) = client_of(world.vera).get("/api/v1/bars/?project=payments").json()["results"]
+    assert (row["project"], row["label"]) == ("payments", quarantine.label)
+
+
+def test_a_blocked_project_is_not_shown_the_foreign_label(lending, quarantine):
+    version = factories.version(lending, "base", digest=quarantine.digest)
+    (match,) = bars_on_version(version)
+    assert match.sentence == "base 1.0.0 is barred: It has a backdoor."
+
+
+def test_absences_list_only_delegates_in_visible_projects(world, lending, lena):
+    admin = factories.admin()
+    factories.member("sofia", lending)
+    absence = announce_absence(world.sofia, **until_tomorrow(), by=admin)
+    for membership in Membership.objects.filter(user=world.sofia):
+        name_deputy(absence, membership, person=world.olga, by=admin)
+    set_portal_permissions(lena, permissions=["manage_people"], by=admin)
+    api = client_of(lena)
+    (listed,) = api.get("/api/v1/absences/").json()["results"]
+    ended = api.post(f"/api/v1/absences/{absence.pk}/end/").json()
+    for document in (listed, ended):
+        assert [row["project"] for row in document["deputies"]] == ["lending"]
+    assert ended["ended_at"]
+    assert not Membership.objects.live().filter(user=world.olga).exists()
+
+
+def test_lifting_a_shared_freeze_does_not_name_the_other_project(world, lending, lena):
+    factories.member("lena", lending, "release-manager")
+    freeze = set_period(
+        "freeze",
+        name="Year end",
+        reason="Closing.",
+        projects=[world.project, lending],
+        **until_tomorrow(),
+        by=factories.admin(),
+    )
+    denied = client_of(lena).post(f"/api/v1/freezes/{freeze.pk}/lift/", {"reason": "Done."})
+    assert (denied.status_code, denied.json()["permission"]) == (403, "manage_calendar")
+    assert "payments" not in denied.text.lower()
