@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from django.db import connection
+from django.dispatch import Signal
 from django.utils import timezone
 
 from catalog.models import Project, UserKind
@@ -22,6 +23,9 @@ from catalog.permissions import (
     PROJECT_PERMISSIONS,
     Permission,
 )
+
+grants_changed: Final = Signal()
+"""Sent with ``project_ids`` inside the transaction that recomputed their grants."""
 
 ONLY_PEOPLE = frozenset(
     {
@@ -135,7 +139,7 @@ ON_ENVIRONMENTS: Final = Grants(
 
 
 def sync_grants(*projects: Project) -> None:
-    """Make the grants on these projects and their environments what the memberships say; two queries.
+    """Make the grants on these projects and their environments what the memberships say.
 
     Call it inside the action that changed a membership, a role, a team, an account or an environment, with
     the projects locked (``catalog.locking.locked_projects``): two at once could miss each other's change.
@@ -147,6 +151,7 @@ def sync_grants(*projects: Project) -> None:
     with connection.cursor() as cursor:
         for grants in (ON_PROJECTS, ON_ENVIRONMENTS):
             cursor.execute(grants.sync, {**grants.parameters, **moment})
+    grants_changed.send(sender=Project, project_ids=moment["projects"])
     for project in projects:
         # Who may sign what is about to begin may have changed with it.
         nudge(REEVALUATE_PROJECT, project.pk)

@@ -8,10 +8,11 @@ from http import HTTPStatus
 from typing import Any, Final
 
 import orjson
-from django.conf import settings
 
 from audit.outgoing import Answer, OutgoingError, OutgoingRefused, send
-from audit.webhooks import SecretUnreadable, read_secret
+from audit.webhooks import SecretUnreadable
+from catalog.secrets.reference import SecretRef
+from catalog.secrets.store import read_secret
 
 LONGEST_WAIT: Final = 6 * 3600.0
 """Seconds. Who asks for more is asked again after this."""
@@ -113,15 +114,13 @@ def _sentence(answer: Answer, hidden: Collection[str]) -> str:
     return f"It answered {answer.status}" + (f": {said}" if said else ".")
 
 
-def secret_named(name: str) -> str:
-    """Return the text of a secret's file in NOTIFICATION_SECRETS_DIR.
+def load_secret(ref: SecretRef) -> str:
+    """Return a secret's value.
 
     Raises:
-        Away: it cannot be read; the operator may mount it later.
+        Away: it is missing, or not bound to this project and host. Both can be fixed later.
     """
     try:
-        return read_secret(settings.NOTIFICATION_SECRETS_DIR, name)
+        return read_secret(ref)
     except SecretUnreadable as error:
-        raise Away(
-            f"{error} The operator mounts it as a file in NOTIFICATION_SECRETS_DIR."
-        ) from error
+        raise Away(str(error)) from error

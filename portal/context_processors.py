@@ -55,9 +55,10 @@ MAIN: Final = (
     Place("catalog:service-accounts", "Machines", "robot"),
 )
 SYSTEM: Final = Place("portal:system", "How Gatehouse is", "heart-rate-monitor")
-"""For administrators only."""
+SECRETS: Final = Place("secrets:bindings", "Secrets", "lock")
+ADMIN_ONLY: Final = (SYSTEM, SECRETS)
 ACCOUNT: Final = (
-    SYSTEM,
+    *ADMIN_ONLY,
     Place("notifications:mine", "Notifications", "bell"),
     Place("catalog:my-absences", "Absences", "calendar-time"),
     Place("catalog:time-zone", "Time zone", "world"),
@@ -85,7 +86,7 @@ class Navigation:
             items=tuple(
                 self._item(place)
                 for place in ACCOUNT
-                if place is not SYSTEM or self._user.is_superuser
+                if place not in ADMIN_ONLY or self._user.is_superuser
             ),
             logout_url=reverse("account_logout"),
         )

@@ -74,6 +74,7 @@ WATCHED = (
     "releases_review",
     "releases_trustedsigner",
     "releases_waiver",
+    "secrets_secretbinding",
 )
 
 # What each role may do with the audit tables, and nothing more.

@@ -6,9 +6,12 @@ from audit.record import record
 from catalog.errors import NotPermitted
 from catalog.models import User
 from catalog.models.user import UserKind
+from catalog.secrets.binding import bind_secret
+from catalog.secrets.reference import find_owner
 from catalog.validation import check_fields, refusing_duplicates
 from deployments.audit_events import DeploymentEvent
 from deployments.models import Cluster
+from deployments.secrets import credentials_ref
 
 
 @transaction.atomic(durable=True)
@@ -32,5 +35,10 @@ def create_cluster(name: str, *, server: str = "", credentials: str = "", by: Us
     check_fields(cluster, "name", "server", "credentials")
     with refusing_duplicates("name", f"There is a cluster {name!r} already."):
         cluster.save(force_insert=True)
+    if credentials:
+        owner = find_owner(credentials)
+        bind_secret(
+            credentials_ref(cluster, owner.pk if owner else None), field="credentials", by=by
+        )
     record(DeploymentEvent.CLUSTER_CREATED, subject=cluster, by=by, server=cluster.server)
     return cluster

@@ -3,11 +3,11 @@
 import hmac
 from urllib.parse import urlsplit
 
-from django.conf import settings
-
-from audit.webhooks import SecretUnreadable, read_secret
+from audit.webhooks import SecretUnreadable
+from catalog.secrets.store import read_secret
 from integrations.deployment_gates.errors import CallRefused
 from integrations.deployment_gates.models import GateConnection
+from integrations.deployment_gates.secrets import verification_ref
 
 
 def signature_of(connection: GateConnection, body: bytes, algorithm: str) -> str:
@@ -17,7 +17,7 @@ def signature_of(connection: GateConnection, body: bytes, algorithm: str) -> str
         CallRefused: the secret cannot be read.
     """
     try:
-        secret = read_secret(settings.GATE_SECRETS_DIR, connection.secret)
+        secret = read_secret(verification_ref(connection))
     except SecretUnreadable as error:
         raise CallRefused("The secret of this gate cannot be read here.") from error
     return hmac.digest(secret.encode(), body, algorithm).hex()

@@ -7,11 +7,12 @@ from django.utils import timezone
 
 from catalog.models import ArtifactVersion
 from deployments.running import what_runs
-from integrations.calling import Away, secret_named
+from integrations.calling import Away, load_secret
 from integrations.forges.calls import Calls, Missing
 from integrations.forges.comparing import read
 from integrations.forges.models import Comparison, Repository
 from integrations.forges.registry import known_forges
+from integrations.forges.secrets import token_ref
 from integrations.forges.steps import steps_of
 from releases.brought import TRAINED
 from releases.models import ChangeRequest, ReleaseItem
@@ -42,7 +43,7 @@ def calls_to(repository: Repository) -> Calls:
         Away: the token cannot be read.
     """
     forge = known_forges()[repository.forge]
-    token = secret_named(repository.secret) if repository.secret else ""
+    token = load_secret(token_ref(repository)) if repository.secret else ""
     if not token.isascii() or not token.isprintable():
         raise Away(f"{repository.secret} holds no token: it must be one line of ASCII.")
     return Calls(forge.title, forge.home(repository.address), forge.headers(token))

@@ -7,3 +7,10 @@ class NotificationsConfig(AppConfig):
     name = "integrations.notifications"
     label = "notifications"
     verbose_name = "Notifications"
+
+    def ready(self) -> None:
+        """Pause subscriptions in the transaction that removes a member."""
+        from catalog.grants import grants_changed  # noqa: PLC0415 -- needs the app registry
+        from integrations.notifications import pausing  # noqa: PLC0415 -- needs the app registry
+
+        grants_changed.connect(pausing.pause_after_grants_changed)

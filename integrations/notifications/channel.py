@@ -6,6 +6,8 @@ from typing import ClassVar
 
 from audit.webhooks import SECRET_NAME
 from catalog.errors import InvalidInput
+from catalog.secrets.models import SecretSource
+from catalog.secrets.reference import SecretRef
 from integrations.notifications.message import Message, one_line
 from integrations.notifications.models import Subscription
 
@@ -51,6 +53,10 @@ class Channel(ABC):
                 "secret",
                 "Give the name of a file in NOTIFICATION_SECRETS_DIR, not its content or path.",
             )
+
+    def secret_ref(self, to: Subscription) -> SecretRef:
+        """Return the subscription's secret together with the URL it is used for."""
+        return SecretRef(SecretSource.NOTIFICATIONS, to.secret, to.project_id, to.address)
 
     @abstractmethod
     def place(self, to: Subscription) -> str:

@@ -16,6 +16,7 @@ from django.utils import timezone
 from audit.models import Event, Leaf, Tree
 from audit.parts import part_of
 from catalog.models import User, UserKind
+from integrations.notifications.audience import Audience
 from integrations.notifications.kind import Kind
 from integrations.notifications.message import Occasion
 from integrations.notifications.models import Delivery, LogCursor, Pace, Subscription
@@ -71,6 +72,7 @@ def tell(occasions: Collection[Occasion]) -> None:
         return
     personal = _personal({person for *_, people in receivers for person in people})
     others = _others({occasion.event.project for occasion, *_ in receivers})
+    audience = Audience([*personal.values(), *others], occasions)
     deliveries: list[Delivery] = []
     for occasion, kind, people in receivers:
         mine = [
@@ -85,10 +87,11 @@ def tell(occasions: Collection[Occasion]) -> None:
             for each in others
             if kind.name in each.events
             and _is_within(each, occasion)
-            and not (_is_own_mail(each) and each.owner_id in by_mail)
+            and not (each.is_own_mail and each.owner_id in by_mail)
         ]
         for to in (*mine, *more):
-            deliveries += _due(to, kind, occasion)
+            if audience.may_receive(to, occasion):
+                deliveries += _due(to, kind, occasion)
     Delivery.objects.bulk_create(deliveries, ignore_conflicts=True)
 
 
@@ -126,10 +129,6 @@ def _wants(to: Subscription, kind: Kind) -> bool:
 
 def _did_it(person: User, occasion: Occasion) -> bool:
     return part_of(occasion.event.facts, "actor").get("id") == person.pseudonym
-
-
-def _is_own_mail(each: Subscription) -> bool:
-    return each.channel == "email" and not each.address
 
 
 def _is_within(to: Subscription, occasion: Occasion) -> bool:

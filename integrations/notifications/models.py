@@ -9,10 +9,13 @@ from django.db import models
 from django.db.models import Exists, OuterRef, Q
 
 from catalog.models import Environment, Project, ProjectUserObjectPermission, User
+from catalog.models.project import visible_project_ids
 from catalog.permissions import administers
 
 LONGEST_ADDRESS: Final = 1000
 """Characters. Addresses of Power Automate are long."""
+OWN_MAIL: Final = Q(channel="email", address="")
+"""Matches subscriptions that go to the email address of their owner's account."""
 
 
 class Pace(models.TextChoices):
@@ -31,12 +34,14 @@ class SubscriptionQuerySet(models.QuerySet["Subscription"]):
         return self.filter(ended_at=None)
 
     def visible_to(self, user: User) -> "SubscriptionQuerySet":
-        """Return one's own, and those of the projects that one manages."""
+        """Return the user's own in projects they can see, and all of the projects they manage."""
         if administers(user):
             return self.filter(Q(only_mine=False) | Q(owner=user))
         managed = ProjectUserObjectPermission.objects.held_by(user, "manage_project")
+        accessible = Q(project__in=visible_project_ids(user)) | (Q(project=None) & OWN_MAIL)
         return self.filter(
-            Q(owner=user) | Q(only_mine=False, project__in=managed.values("content_object_id"))
+            (Q(owner=user) & accessible)
+            | Q(only_mine=False, project__in=managed.values("content_object_id"))
         )
 
     def due(self, now: datetime) -> "SubscriptionQuerySet":
@@ -46,6 +51,7 @@ class SubscriptionQuerySet(models.QuerySet["Subscription"]):
         )
         return self.standing().filter(
             Exists(waiting),
+            Q(paused_at=None),
             Q(lease_until=None) | Q(lease_until__lte=now),
             Q(not_before=None) | Q(not_before__lte=now),
         )
@@ -70,6 +76,8 @@ class Subscription(models.Model):
         ended_at: since when nothing is sent, and ``ended_because`` says why.
         failures: calls in a row that came to nothing; ``trouble`` says why, ``not_before`` when the next is.
         confirmed_at: when a message was last taken.
+        destination_set_by: who last changed or confirmed the address or secret; null means the owner.
+        paused_at: when that user lost access; nothing is sent until a project admin confirms it.
     """
 
     owner = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
@@ -87,6 +95,10 @@ class Subscription(models.Model):
     created_at = models.DateTimeField(auto_now_add=True)
     ended_at = models.DateTimeField(null=True, blank=True)
     ended_because = models.TextField(blank=True)
+    destination_set_by = models.ForeignKey(
+        settings.AUTH_USER_MODEL, models.PROTECT, null=True, blank=True, related_name="+"
+    )
+    paused_at = models.DateTimeField(null=True, blank=True)
 
     failures = models.IntegerField(default=0)
     trouble = models.TextField(blank=True)
@@ -119,6 +131,11 @@ class Subscription(models.Model):
 
     def __str__(self) -> str:
         return f"subscription {self.pk}"
+
+    @property
+    def is_own_mail(self) -> bool:
+        """Whether it goes to the email address of its owner's account."""
+        return self.channel == "email" and not self.address
 
     @property
     def audit_stream(self) -> str:

@@ -5,7 +5,7 @@ same one under the same id.
 """
 
 import secrets
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import Any, Final
 
@@ -17,16 +17,17 @@ from django.utils import timezone
 from django.utils.module_loading import import_string
 
 from audit.models import Event
-from catalog.models import User, the_portal
+from catalog.models import the_portal
 from integrations.calling import Away, Gone, Refused
+from integrations.notifications.audience import Audience
 from integrations.notifications.channel import Channel
 from integrations.notifications.channels.email import MailServerAway
 from integrations.notifications.ending import end
-from integrations.notifications.message import Message, Occasion, page
+from integrations.notifications.message import Message, page
 from integrations.notifications.models import Delivery, DeliveryState, Pace, Subscription
 from integrations.notifications.occasions import occasions_of
+from integrations.notifications.pausing import check_destination
 from integrations.notifications.registry import known_channels, known_kinds
-from releases.models import ChangeRequest
 
 LEASE: Final = timedelta(seconds=90)
 """Longer than any call takes."""
@@ -119,6 +120,8 @@ class Turn:
         channel = known_channels().get(self._to.channel)
         if channel is None or self._to.ended_at or self._is_paused():
             return False
+        if not check_destination(self._to):
+            return False
         chosen = self._choose(channel)
         if not chosen:
             return False
@@ -201,7 +204,7 @@ class Turn:
         """Return the messages that are still true; the others need no sending."""
         events = Event.objects.filter(pk__in=[each.event_id for each in chosen if each.event_id])
         occasions = {each.event.pk: each for each in occasions_of(events)}
-        seen = self._seen(occasions.values())
+        audience = Audience([self._to], occasions.values())
         messages = []
         for each in chosen:
             if each.kind == TEST:
@@ -211,27 +214,13 @@ class Turn:
             person = self._to.owner_id if self._to.only_mine else None
             if occasion is None or kind is None:
                 self._end([each], DeliveryState.GIVEN_UP, "This version knows no such message.")
-            elif occasion.request and occasion.request.pk not in seen:
+            elif not audience.may_receive(self._to, occasion):
                 self._end([each], DeliveryState.NOT_NEEDED, "The receiver may not see it any more.")
             elif not kind.still_holds(occasion, person):
                 self._end([each], DeliveryState.NOT_NEEDED, "It was not true any more.")
             else:
                 messages.append(kind.compose(occasion, each.message_id))
         return messages
-
-    def _seen(self, occasions: Collection[Occasion]) -> set[int]:
-        """Return the change requests that the receiver may be told of.
-
-        Who manages a project decided where its messages go; a person's own mail follows what they may see.
-        """
-        numbers = {each.request.pk for each in occasions if each.request}
-        if self._to.channel != "email" or self._to.address:
-            return numbers
-        owner: User = self._to.owner
-        if not owner.is_active:
-            return set()
-        visible = ChangeRequest.objects.visible_to(owner).filter(pk__in=numbers)
-        return set(visible.values_list("pk", flat=True))
 
     # ── what came of it ──────────────────────────────────────────────────────────────────────────
 

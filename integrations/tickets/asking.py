@@ -12,6 +12,7 @@ from django.utils import timezone
 from audit.record import record
 from catalog.models import the_portal
 from integrations.calling import Away, NotDone
+from integrations.notifications.pausing import PAUSED_MESSAGE, check_destination
 from integrations.notifications.registry import known_channels
 from integrations.tickets.audit_events import TicketEvent
 from integrations.tickets.deciding import DecidingChannel, Said, waiting_for
@@ -50,6 +51,8 @@ def _ask(system: DecidingSystem) -> None:
     to = system.subscription
     if settings.MESSAGES_STAY_IN:
         raise Away("Nothing leaves this portal, so nobody outside can decide.")
+    if not check_destination(to):
+        raise Away(PAUSED_MESSAGE)
     channel = deciding_channels()[to.channel]
     requests = list(waiting_for(to))
     for start in range(0, len(requests), _AT_ONCE):

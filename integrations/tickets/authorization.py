@@ -2,18 +2,19 @@
 
 import base64
 
-from integrations.calling import Away, secret_named
+from catalog.secrets.reference import SecretRef
+from integrations.calling import Away, load_secret
 
 
-def authorization(name: str) -> str:
+def authorization(ref: SecretRef) -> str:
     """Return it: ``user:password`` is basic, ``Bearer …`` or ``Basic …`` as it is.
 
     Raises:
         Away: the file cannot be read, or is no header.
     """
-    text = secret_named(name)
+    text = load_secret(ref)
     if not (text.isascii() and text.isprintable()):
-        raise Away(f"The secret {name} is no header: it must be one line of ASCII.")
+        raise Away(f"The secret {ref.name} is no header: it must be one line of ASCII.")
     if text.startswith(("Bearer ", "Basic ")):
         return text
     if ":" in text:

@@ -14,6 +14,7 @@ PLACES: Final = {
     "portal:bar": "operators#when-something-is-found-to-be-bad",
     "portal:after-restore": "operators",
     "portal:system": "operators",
+    "secrets:": "secrets",
     "portal:check": "ci-authors",
     "portal:set-up": "ci-authors",
     "catalog:project-service": "ci-authors",

@@ -13,11 +13,13 @@ from django.utils import timezone
 
 from audit.fallbacks.enclosed import enclosed_checkpoint
 from audit.outgoing import Answer, OutgoingRefused, OutgoingUnavailable, post
-from audit.webhooks import SecretUnreadable, signature, signing_secret
+from audit.webhooks import SecretUnreadable, signature, signing_key
+from catalog.secrets.store import read_secret
 from deployments.executors.callback import callback_token, digest_of_token
 from deployments.executors.port import DefiniteNo, NoAnswer
 from deployments.executors.work import Work
 from deployments.models import Target
+from deployments.secrets import signing_ref
 
 _SHOWN = 200
 _AGAIN = {
@@ -101,12 +103,9 @@ def secret_of(target: Target) -> bytes:
     """Return what the calls to this target are signed with.
 
     Raises:
-        DefiniteNo: nobody has mounted it.
+        DefiniteNo: the secret is missing, or not bound to the project.
     """
     try:
-        return signing_secret(settings.WEBHOOK_SECRETS_DIR, target.webhook_secret)
+        return signing_key(read_secret(signing_ref(target)), target.webhook_secret)
     except SecretUnreadable as error:
-        raise DefiniteNo(
-            f"The call cannot be signed: {error} The operator mounts each signing secret as a file in "
-            "WEBHOOK_SECRETS_DIR, and the target names the file."
-        ) from error
+        raise DefiniteNo(f"The call cannot be signed: {error}") from error

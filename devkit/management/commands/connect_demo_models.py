@@ -7,9 +7,8 @@ from django.conf import settings
 from django.core.management.base import BaseCommand, CommandError
 
 from audit.origin import Origin, coming_from
+from audit.webhooks import SecretUnreadable, read_secret
 from devkit.demo.models import SECRET, connect
-from models_registry.clients.port import RegistryRefused
-from models_registry.clients.secrets import secret_of
 
 
 class Command(BaseCommand):
@@ -28,6 +27,7 @@ class Command(BaseCommand):
             raise CommandError("There is no MLflow server beside the portal:  make run-mlflow")
         with coming_from(Origin("command")):
             try:
-                connect(tracking_url, settings.PUBLIC_URL, secret_of(SECRET))
-            except (httpx.HTTPError, RegistryRefused) as error:
+                secret = read_secret(settings.MLFLOW_CREDENTIALS_DIR, SECRET)
+                connect(tracking_url, settings.PUBLIC_URL, secret)
+            except (httpx.HTTPError, SecretUnreadable) as error:
                 raise CommandError(f"MLflow at {tracking_url}: {error}") from error

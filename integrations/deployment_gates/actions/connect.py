@@ -8,9 +8,11 @@ from audit.webhooks import SECRET_NAME
 from catalog.errors import InvalidInput
 from catalog.models import Environment, Project, User
 from catalog.permissions import Permission, require
+from catalog.secrets.binding import bind_secret
 from integrations.deployment_gates.audit_events import GateEvent
 from integrations.deployment_gates.models import GateConnection
 from integrations.deployment_gates.registry import known_systems
+from integrations.deployment_gates.secrets import credentials_ref, verification_ref
 
 
 @transaction.atomic(durable=True)
@@ -57,6 +59,8 @@ def connect(
                 name,
                 "Give the name of a file that the operator mounts, not its content or path.",
             )
+    bind_secret(credentials_ref(made), field="credentials", by=by)
+    bind_secret(verification_ref(made), field="secret", by=by)
     made.save(force_insert=True)
     record(
         GateEvent.CONNECTED,

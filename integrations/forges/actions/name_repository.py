@@ -8,9 +8,11 @@ from audit.webhooks import SECRET_NAME
 from catalog.errors import AlreadyExists, InvalidInput
 from catalog.models import Project, User
 from catalog.permissions import Permission, require
+from catalog.secrets.binding import bind_secret
 from integrations.forges.audit_events import ForgeEvent
 from integrations.forges.models import Repository
 from integrations.forges.registry import forge_at, known_forges
+from integrations.forges.secrets import token_ref
 from releases.commits import home_of
 
 
@@ -57,6 +59,7 @@ def name_repository(
         tickets=tickets.strip(),
         created_by=by,
     )
+    bind_secret(token_ref(made), field="secret", by=by)
     title = known_forges()[made.forge].title
     record(ForgeEvent.NAMED, subject=made, by=by, place=str(made), forge=title)
     return made

@@ -11,6 +11,7 @@ from integrations.notifications.audit_events import NotificationEvent
 from integrations.notifications.ending import place_of
 from integrations.notifications.locking import lock_subscription
 from integrations.notifications.models import Delivery
+from integrations.notifications.pausing import require_not_paused
 from integrations.notifications.sending import TEST
 
 
@@ -21,9 +22,10 @@ def ask_for_test(pk: int, *, by: User) -> Delivery:
     Raises:
         NotFound: there is none that ``by`` may see.
         NotPermitted: ``by`` may not decide that.
-        WrongMoment: the subscription has ended.
+        WrongMoment: the subscription has ended or is paused.
     """
     subscription = lock_subscription(pk, by=by)
+    require_not_paused(subscription)
     delivery = Delivery.objects.create(
         subscription=subscription,
         message_id=f"{uuid4()}.{TEST}",

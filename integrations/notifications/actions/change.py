@@ -7,12 +7,13 @@ from django.db import transaction
 from audit.record import record
 from catalog.errors import InvalidInput
 from catalog.models import User
+from catalog.secrets.binding import bind_secret
 from integrations.notifications.audit_events import NotificationEvent
 from integrations.notifications.ending import place_of
 from integrations.notifications.locking import lock_subscription
 from integrations.notifications.models import Subscription
 from integrations.notifications.permissions import require_to_tell
-from integrations.notifications.wanted import check, in_words
+from integrations.notifications.wanted import channel_named, check, in_words
 
 CHANGEABLE: Final = ("events", "pace", "address", "secret", "options", "environment")
 
@@ -34,13 +35,18 @@ def change_subscription(pk: int, changes: dict[str, Any], *, by: User) -> Subscr
         )
     if subscription.only_mine and changes.keys() - {"events", "pace"}:
         raise InvalidInput.of("address", "What concerns you goes to your account's own address.")
-    if changes.get("address"):
+    if changes.get("address") or not subscription.is_own_mail:
         require_to_tell(subscription.project, by)
+    destination = (subscription.address, subscription.secret)
     for name, value in changes.items():
         setattr(subscription, name, value)
     check(subscription)
+    if (subscription.address, subscription.secret) != destination:
+        ref = channel_named(subscription.channel).secret_ref(subscription)
+        bind_secret(ref, field="secret", by=by)
+        subscription.destination_set_by = by
     subscription.not_before = None  # it may be what was wrong
-    subscription.save(update_fields=[*changes, "not_before"])
+    subscription.save(update_fields=[*changes, "not_before", "destination_set_by"])
     record(
         NotificationEvent.CHANGED,
         subject=subscription,

@@ -10,6 +10,7 @@ from integrations.notifications.audit_events import NotificationEvent
 from integrations.notifications.ending import place_of
 from integrations.notifications.locking import lock_subscription
 from integrations.notifications.models import Delivery, DeliveryState
+from integrations.notifications.pausing import require_not_paused
 
 
 @transaction.atomic(durable=True)
@@ -19,12 +20,13 @@ def send_again(pk: int, *, by: User) -> Delivery:
     Raises:
         NotFound: there is none that ``by`` may see.
         NotPermitted: ``by`` may not decide that.
-        WrongMoment: the subscription has ended.
+        WrongMoment: the subscription has ended or is paused.
     """
     found = Delivery.objects.filter(pk=pk).values_list("subscription", flat=True).first()
     if found is None:
         raise NotFound("There is no such delivery that you may see.")
     subscription = lock_subscription(found, by=by)
+    require_not_paused(subscription)
     delivery = Delivery.objects.select_for_update().get(pk=pk)
     if delivery.state == DeliveryState.WAITING and delivery.tries == 0:
         raise WrongMoment("It waits to be sent for the first time.")

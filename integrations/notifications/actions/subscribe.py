@@ -8,11 +8,12 @@ from django.db import transaction
 from audit.record import record
 from catalog.errors import InvalidInput, WrongMoment
 from catalog.models import Environment, Project, User
+from catalog.secrets.binding import bind_secret
 from integrations.notifications.audit_events import NotificationEvent
 from integrations.notifications.ending import place_of
 from integrations.notifications.models import Pace, Subscription
 from integrations.notifications.permissions import require_to_tell
-from integrations.notifications.wanted import check, in_words
+from integrations.notifications.wanted import channel_named, check, in_words
 
 MOST: Final = 100
 """Subscriptions of one account."""
@@ -60,6 +61,7 @@ def subscribe(  # noqa: PLR0913 -- keyword-only, and each is a field of the form
     check(wanted)
     if Subscription.objects.standing().filter(owner=by).count() >= MOST:
         raise WrongMoment(f"You have {MOST} subscriptions, and no more are kept. End one first.")
+    bind_secret(channel_named(channel).secret_ref(wanted), field="secret", by=by)
     wanted.save(force_insert=True)
     record(
         NotificationEvent.SUBSCRIBED,

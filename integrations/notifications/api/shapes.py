@@ -29,6 +29,10 @@ class SubscriptionSerializer(serializers.Serializer[Any]):
     created_at = serializers.DateTimeField()
     ended_at = serializers.DateTimeField(allow_null=True)
     ended_because = serializers.CharField()
+    paused_at = serializers.DateTimeField(
+        allow_null=True,
+        help_text="When the user who added it lost access. Nothing is sent until it is confirmed.",
+    )
     trouble = serializers.CharField(
         help_text="Why the last call came to nothing; empty if it did not."
     )

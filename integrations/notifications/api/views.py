@@ -12,6 +12,7 @@ from catalog.errors import InvalidInput
 from catalog.models import TokenScope as Scope
 from integrations.notifications.actions.ask_for_test import ask_for_test
 from integrations.notifications.actions.change import change_subscription
+from integrations.notifications.actions.confirm import confirm_subscription
 from integrations.notifications.actions.end import end_subscription
 from integrations.notifications.actions.send_again import send_again
 from integrations.notifications.actions.subscribe import subscribe
@@ -146,6 +147,21 @@ class TestView(Endpoint):
         """It leaves within a second or two; read the delivery to see what came of it."""
         delivery = ask_for_test(pk, by=self.caller)
         return Response(DeliverySerializer(delivery).data, status=202)
+
+
+class ConfirmView(Endpoint):
+    """``subscriptions/{id}/confirm/``."""
+
+    @call(
+        "notifications",
+        "Confirm a paused subscription",
+        name="subscriptions_confirm",
+        answer=SubscriptionSerializer,
+        scope=Scope.ADMIN,
+    )
+    def post(self, request: Request, pk: int) -> Response:
+        """Requires ``manage_project``. Messages queued during the pause are sent."""
+        return Response(SubscriptionSerializer(confirm_subscription(pk, by=self.caller)).data)
 
 
 class DeliveriesView(Endpoint):

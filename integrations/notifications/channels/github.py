@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from audit.outgoing import Answer, OutgoingRefused, check_url
 from catalog.errors import InvalidInput
-from integrations.calling import Refused, call, secret_named
+from integrations.calling import Refused, call, load_secret
 from integrations.notifications.channel import Channel
 from integrations.notifications.message import Message, page, shortened
 from integrations.notifications.models import Subscription
@@ -84,7 +84,7 @@ def ask_github(
     to: Subscription, path: str, body: Any = b"", *, final: Collection[int] = (404, 422)
 ) -> Answer:
     """Post the body below the repository's address; without one, read what is there."""
-    token = secret_named(to.secret)
+    token = load_secret(CHANNEL.secret_ref(to))
     headers = {"authorization": f"Bearer {token}", "accept": "application/vnd.github+json"}
     url, method = f"{to.address.rstrip('/')}{path}", "POST" if body else "GET"
     return call(url, body, headers, method=method, final=final, hidden=[token])

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from http import HTTPStatus
 from typing import Any, Final
 
-from integrations.calling import call, secret_named
+from integrations.calling import call, load_secret
 from integrations.notifications.channel import Channel, joined_title
 from integrations.notifications.message import Message, shortened
 from integrations.notifications.models import Subscription
@@ -36,7 +36,7 @@ class Slack(Channel):
 
     def send(self, to: Subscription, messages: Sequence[Message], *, joined_id: str) -> str:
         """POST it."""
-        address = secret_named(to.secret)
+        address = load_secret(self.secret_ref(to))
         # https://api.slack.com/messaging/webhooks#handling_errors: 404 channel_not_found or no_service, 410
         # channel_is_archived; 403 is an administrator's decision that may change.
         gone = (HTTPStatus.NOT_FOUND, HTTPStatus.GONE)

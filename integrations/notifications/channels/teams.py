@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 from urllib.parse import urlsplit
 
-from integrations.calling import Refused, call, secret_named
+from integrations.calling import Refused, call, load_secret
 from integrations.notifications.channel import Channel, joined_title
 from integrations.notifications.message import Message, shortened
 from integrations.notifications.models import Subscription
@@ -35,7 +35,7 @@ class Teams(Channel):
 
     def send(self, to: Subscription, messages: Sequence[Message], *, joined_id: str) -> str:
         """POST it."""
-        address = secret_named(to.secret)
+        address = load_secret(self.secret_ref(to))
         if (urlsplit(address).hostname or "").endswith(".webhook.office.com"):
             raise Refused(
                 "This is the address of a connector, and Microsoft has ended those. Make a workflow."

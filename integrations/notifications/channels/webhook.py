@@ -15,7 +15,7 @@ from django.utils import timezone
 from audit.outgoing import OutgoingRefused, check_url
 from audit.webhooks import SecretUnreadable, signature, signing_key
 from catalog.errors import InvalidInput
-from integrations.calling import Away, call, secret_named
+from integrations.calling import Away, call, load_secret
 from integrations.notifications.channel import Channel
 from integrations.notifications.message import Message, page
 from integrations.notifications.models import Subscription
@@ -53,7 +53,7 @@ class Webhook(Channel):
         (message,) = messages
         event = event_of(message)
         body = orjson.dumps(event)
-        text = secret_named(to.secret)
+        text = load_secret(self.secret_ref(to))
         try:
             secret = signing_key(text, to.secret)
         except SecretUnreadable as error:

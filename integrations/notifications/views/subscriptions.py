@@ -16,6 +16,7 @@ from catalog.views.page import FormPage, Page, PageAction
 from catalog.views.paging import slice_of
 from integrations.notifications.actions.ask_for_test import ask_for_test
 from integrations.notifications.actions.choose import choose
+from integrations.notifications.actions.confirm import confirm_subscription
 from integrations.notifications.actions.end import end_subscription
 from integrations.notifications.actions.send_again import send_again
 from integrations.notifications.actions.subscribe import subscribe
@@ -24,6 +25,7 @@ from integrations.notifications.ending import place_of
 from integrations.notifications.forms import ChoicesForm, SubscriptionForm
 from integrations.notifications.log_reader import personal_subscription
 from integrations.notifications.models import Delivery, DeliveryState, Subscription
+from integrations.notifications.pausing import PAUSED_MESSAGE
 from integrations.notifications.registry import known_channels, known_kinds
 
 _LATELY = 10
@@ -121,6 +123,7 @@ class SubscriptionPage(Page):
             "subscription": self.subscription,
             "place": place_of(self.subscription),
             "titles": titles(self.subscription),
+            "paused_message": PAUSED_MESSAGE,
             "shown": shown,
             "deliveries": _shown(shown.rows),
         }
@@ -137,6 +140,15 @@ class SendTest(PageAction, SubscriptionPage):
         """Ask for it."""
         ask_for_test(self.subscription.pk, by=self.caller)
         return "A test message leaves in a moment. Load this page again to see what came of it."
+
+
+class ConfirmSubscription(PageAction, SubscriptionPage):
+    """``/account/notifications/<pk>/confirm/``."""
+
+    def act(self, fields: dict[str, Any]) -> str:
+        """Resume the subscription."""
+        confirm_subscription(self.subscription.pk, by=self.caller)
+        return "Subscription confirmed. Queued messages are being sent."
 
 
 class EndSubscription(PageAction, SubscriptionPage):

@@ -9,6 +9,7 @@ from django.urls import reverse
 from django.utils import timezone
 
 from integrations.notifications.models import Delivery, DeliveryState, Subscription
+from integrations.notifications.pausing import PAUSED_MESSAGE
 from portal.system.part import Group, How, Part
 
 LATELY: Final = timedelta(days=1)
@@ -20,7 +21,7 @@ def _parts() -> Iterator[Part]:
     given_up = Delivery.objects.filter(state=DeliveryState.GIVEN_UP, created_at__gte=since)
     answers = given_up.order_by().values("answer").annotate(count=Count("pk")).order_by("-count")
     found = list(answers[:MOST])
-    failing = list(_failing())
+    failing = [*_paused(), *_failing()]
     yield from failing
     if not found and not failing:
         sentence = "No receiver fails, and nothing was given up in the last day."
@@ -31,6 +32,16 @@ def _parts() -> Iterator[Part]:
             how=How.BAD,
             sentence=f"{each['count']} with this: {each['answer'] or 'Nobody answered.'}",
             next_step="Put the receiver right; whoever subscribed can send them again.",
+        )
+
+
+def _paused() -> Iterator[Part]:
+    for subscription in Subscription.objects.standing().exclude(paused_at=None)[:MOST]:
+        yield Part(
+            name=f"Subscription {subscription.pk} ({subscription.channel})",
+            how=How.BAD,
+            sentence=PAUSED_MESSAGE,
+            url=reverse("notifications:subscription", args=[subscription.pk]),
         )
 
 

@@ -52,7 +52,7 @@ class Jira(Channel):
     def send(self, to: Subscription, messages: Sequence[Message], *, joined_id: str) -> str:
         """Link the change request in every issue, or bring the links up to date."""
         (message,) = messages
-        headers = {"authorization": authorization(to.secret)}
+        headers = {"authorization": authorization(self.secret_ref(to))}
         site = to.address.rstrip("/")
         if not message.thread:  # a test
             call(f"{site}/rest/api/2/myself", b"", headers, method="GET", final=())

@@ -4,13 +4,15 @@ github.com/PagerDuty/developer-docs, docs/events-API-v2: 202 takes it, 400 blame
 """
 
 from collections.abc import Sequence
+from dataclasses import replace
 from datetime import UTC
 from typing import Final
 from urllib.parse import urlsplit
 
 from audit.outgoing import OutgoingRefused, check_url
 from catalog.errors import InvalidInput
-from integrations.calling import call, secret_named
+from catalog.secrets.reference import SecretRef
+from integrations.calling import call, load_secret
 from integrations.notifications.channel import Channel
 from integrations.notifications.message import Message, page, shortened
 from integrations.notifications.models import Subscription
@@ -41,6 +43,10 @@ class PagerDuty(Channel):
         except OutgoingRefused as error:
             raise InvalidInput.of("address", error.sentence) from error
 
+    def secret_ref(self, to: Subscription) -> SecretRef:
+        """Without an address, the key goes to PagerDuty's default region."""
+        return replace(super().secret_ref(to), url=to.address or EVENTS)
+
     def place(self, to: Subscription) -> str:
         """The name of the file says which service it is."""
         return f"PagerDuty ({to.secret})"
@@ -48,7 +54,7 @@ class PagerDuty(Channel):
     def send(self, to: Subscription, messages: Sequence[Message], *, joined_id: str) -> str:
         """Send a change event."""
         (message,) = messages
-        key = secret_named(to.secret)
+        key = load_secret(self.secret_ref(to))
         event = {
             "routing_key": key,
             "payload": {

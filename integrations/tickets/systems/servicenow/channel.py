@@ -75,7 +75,7 @@ class ServiceNow(Channel):
     def send(self, to: Subscription, messages: Sequence[Message], *, joined_id: str) -> str:
         """Make the change, or write into it what is new."""
         (message,) = messages
-        instance = Instance(to)
+        instance = Instance(to, self.secret_ref(to))
         if not message.thread:
             instance.find("gatehouse:none")
             columns = ", ".join(sorted(columns_of(to.options, dict.fromkeys(FACTS, "…"))))

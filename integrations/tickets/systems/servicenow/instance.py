@@ -9,6 +9,7 @@ from urllib.parse import quote
 
 import orjson
 
+from catalog.secrets.reference import SecretRef
 from integrations.calling import Away, call
 from integrations.notifications.message import page, shortened
 from integrations.notifications.models import Subscription
@@ -25,9 +26,9 @@ BEGINS_IN: Final = "begins_in"
 class Instance:
     """Whom a subscription names, and as whom it calls."""
 
-    def __init__(self, to: Subscription) -> None:
+    def __init__(self, to: Subscription, secret: SecretRef) -> None:
         self._to, self._site = to, to.address.rstrip("/")
-        self._headers = {"authorization": authorization(to.secret), "accept": "application/json"}
+        self._headers = {"authorization": authorization(secret), "accept": "application/json"}
 
     def find(self, name: str) -> dict[str, str] | None:
         """Return the change that has our name, also one whose creation was never answered."""

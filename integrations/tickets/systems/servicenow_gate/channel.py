@@ -41,7 +41,7 @@ class ServiceNowGate(ServiceNow, DecidingChannel):
 
     def ask(self, to: Subscription, requests: Sequence[ChangeRequest]) -> Mapping[int, Said]:
         """Read the states of their changes."""
-        instance = Instance(to)
+        instance = Instance(to, self.secret_ref(to))
         begins_in = to.options.get(BEGINS_IN, _IMPLEMENT).strip().casefold()
         found = instance.states([name_of(each) for each in requests])
         said = {}

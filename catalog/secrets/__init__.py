@@ -1,0 +1,1 @@
+"""The secret store: which project may use which secret, and for which host."""

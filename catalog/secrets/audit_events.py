@@ -1,0 +1,13 @@
+"""Audit events of the secret store. They name a secret and never contain its value."""
+
+from audit.names import EventName
+
+
+class SecretEvent(EventName):
+    """Changes to secret bindings."""
+
+    BOUND = "secrets.bound", "{actor} bound the secret {object} to {scope} ({destination})."
+    BINDING_REVOKED = (
+        "secrets.binding_revoked",
+        "{actor} revoked the binding of the secret {object} to {scope} ({destination}).",
+    )

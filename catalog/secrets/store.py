@@ -1,0 +1,42 @@
+"""Read secrets. Every read checks the binding, so a revocation applies to existing references."""
+
+from django.conf import settings
+from django.db import transaction
+
+from audit import webhooks
+from audit.webhooks import SecretUnreadable
+from catalog.errors import InvalidInput
+from catalog.secrets.binding import bind_secret, is_bound
+from catalog.secrets.reference import SecretRef
+
+
+def authorize_secret(ref: SecretRef) -> None:
+    """Check that the project may use the secret for this host now.
+
+    A reference that the previous version stored during a rolling upgrade has no binding yet. The
+    first-use rules apply to it here.
+
+    Raises:
+        SecretUnreadable: the secret is not bound to this project and host.
+    """
+    if is_bound(ref):
+        return
+    try:
+        with transaction.atomic():
+            bind_secret(ref, field="secret", by=None)
+    except InvalidInput as error:
+        raise SecretUnreadable(error.sentence) from error
+
+
+def read_secret(ref: SecretRef) -> str:
+    """Return the secret's value without surrounding whitespace.
+
+    Raises:
+        SecretUnreadable: the secret is not bound to this project and host, missing or empty.
+    """
+    authorize_secret(ref)
+    setting = ref.source.label
+    try:
+        return webhooks.read_secret(getattr(settings, setting), ref.name)
+    except SecretUnreadable as error:
+        raise SecretUnreadable(f"{error} The operator mounts it as a file in {setting}.") from error

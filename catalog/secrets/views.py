@@ -1,0 +1,73 @@
+"""The Secrets page, where administrators review and change bindings."""
+
+from typing import Any
+
+from django import forms
+from django.urls import reverse
+
+from catalog.authority import require_superuser
+from catalog.models import Project
+from catalog.secrets.actions import MANAGE, create_binding, revoke_binding
+from catalog.secrets.models import SecretBinding, SecretSource
+from catalog.views.page import Page, PageAction
+from catalog.views.paging import slice_of
+
+
+class BindingForm(forms.Form):
+    """A new binding."""
+
+    name = forms.CharField(label="File name", max_length=100)
+    source = forms.ChoiceField(label="Directory", choices=SecretSource.choices)
+    project = forms.ModelChoiceField(
+        Project.objects.all(),
+        required=False,
+        empty_label="None",
+        help_text="Without a project, only organization-wide subscriptions can use the secret.",
+    )
+    all_projects = forms.BooleanField(label="Allow all projects", required=False)
+    host = forms.CharField(
+        max_length=253,
+        required=False,
+        help_text="For example api.github.com. Leave empty for chat webhook URLs and for the signing "
+        "keys of targets, triggers and gates.",
+    )
+
+
+class BindingsPage(Page):
+    """``/secrets/``."""
+
+    template_name = "secrets/bindings.html"
+
+    def context(self) -> dict[str, Any]:
+        """List the active bindings, newest first."""
+        require_superuser(self.caller, MANAGE)
+        bindings = SecretBinding.objects.active().select_related("project", "created_by")
+        if name := self.request.GET.get("name", "").replace("\0", ""):
+            bindings = bindings.filter(name=name)
+        return {
+            "bindings": slice_of(bindings, self.request, descending=True),
+            "name": name,
+            "form": BindingForm(initial={"name": name}),
+        }
+
+    def back(self) -> str:
+        """Return this page's URL."""
+        return reverse("secrets:bindings")
+
+
+class CreateBinding(PageAction, BindingsPage):
+    """``/secrets/bind/``."""
+
+    form_class = BindingForm
+
+    def act(self, fields: dict[str, Any]) -> str:
+        """Create the binding."""
+        return f"Bound {create_binding(**fields, by=self.caller)}."
+
+
+class RevokeBinding(PageAction, BindingsPage):
+    """``/secrets/<pk>/revoke/``."""
+
+    def act(self, fields: dict[str, Any]) -> str:
+        """Revoke the binding."""
+        return f"Revoked {revoke_binding(self.kwargs['pk'], by=self.caller)}."

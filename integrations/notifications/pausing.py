@@ -1,0 +1,80 @@
+"""Pauses a subscription when the user who chose its destination loses access to the project."""
+
+from collections.abc import Collection
+from typing import Any, Final
+
+from django.db import transaction
+from django.db.models import Exists, OuterRef, Q
+from django.db.models.functions import Coalesce
+from django.utils import timezone
+
+from audit.record import record
+from catalog.errors import WrongMoment
+from catalog.models import ProjectUserObjectPermission, User, UserKind, the_portal
+from catalog.permissions import Permission
+from integrations.notifications.audit_events import NotificationEvent
+from integrations.notifications.ending import place_of
+from integrations.notifications.models import OWN_MAIL, Subscription, SubscriptionQuerySet
+
+PAUSED_MESSAGE: Final = (
+    "The user who added this destination no longer has access. Nothing is sent until a project "
+    "admin confirms the subscription."
+)
+
+
+def pause_after_grants_changed(*, project_ids: Collection[int], **_kwargs: Any) -> None:
+    """Pause what a change of memberships, teams or accounts has orphaned."""
+    # Administrators need no membership, so their deactivation names no project.
+    affected = Q(project__in=project_ids) | ~Exists(_authors().filter(is_active=True))
+    _pause(_orphaned().filter(affected))
+
+
+def check_destination(subscription: Subscription) -> bool:
+    """Return whether anything may be sent there now, and pause the subscription if not.
+
+    This catches access that ends without a change of grants: a membership that has expired but was not
+    swept yet, or an administrator who was demoted.
+    """
+    if subscription.paused_at:
+        return False
+    orphaned = _orphaned().filter(pk=subscription.pk)
+    if subscription.is_own_mail or not orphaned.exists():
+        return True
+    with transaction.atomic():
+        _pause(orphaned)
+    return False
+
+
+def require_not_paused(subscription: Subscription) -> None:
+    """Raise ``WrongMoment`` if the subscription is paused."""
+    if subscription.paused_at:
+        raise WrongMoment(PAUSED_MESSAGE)
+
+
+def _authors() -> Any:
+    return User.objects.filter(pk=OuterRef("author_id"))
+
+
+def _orphaned() -> SubscriptionQuerySet:
+    """Return the running subscriptions whose destination was chosen by someone without access."""
+    is_admin = _authors().filter(Q(is_superuser=True) | Q(kind=UserKind.SYSTEM), is_active=True)
+    is_member = ProjectUserObjectPermission.objects.with_permission(
+        Permission.VIEW_PROJECT.codename
+    ).filter(user=OuterRef("author_id"), content_object=OuterRef("project"))
+    running = Subscription.objects.standing().filter(paused_at=None).exclude(OWN_MAIL)
+    return running.annotate(author_id=Coalesce("destination_set_by", "owner")).filter(
+        ~Exists(is_admin), ~Exists(is_member)
+    )
+
+
+def _pause(subscriptions: SubscriptionQuerySet) -> None:
+    locked = subscriptions.select_for_update(of=("self",), no_key=True)
+    for subscription in locked.select_related("owner", "project"):
+        subscription.paused_at = timezone.now()
+        subscription.save(update_fields=["paused_at"])
+        record(
+            NotificationEvent.PAUSED,
+            subject=subscription,
+            by=the_portal(),
+            private={"place": place_of(subscription)},
+        )

@@ -1,0 +1,175 @@
+"""Messages follow the recipient's access, and the access of whoever chose the destination."""
+
+from datetime import timedelta
+from importlib import import_module
+
+import pytest
+from django.apps import apps
+from django.db import transaction
+from django.utils import timezone
+
+from audit.models import Event
+from audit.record import record
+from catalog.actions.add_team_member import add_team_member
+from catalog.actions.create_team import create_team
+from catalog.actions.deactivate_person import deactivate_person
+from catalog.actions.end_membership import end_membership
+from catalog.actions.expire_memberships import expire_memberships
+from catalog.actions.give_membership import give_membership
+from catalog.actions.remove_team_member import remove_team_member
+from catalog.models import Membership, ProjectUserObjectPermission, Role, User, the_portal
+from deployments.audit_events import DeploymentEvent
+from integrations.notifications.actions.change import change_subscription
+from integrations.notifications.actions.subscribe import subscribe
+from integrations.notifications.models import Delivery, Subscription
+from integrations.tickets.errand import ERRAND
+from integrations.tickets.models import DecidingSystem
+from tests import factories
+from tests.notifications.telling import mails, read, read_and_send, send
+from tests.support.callers import client_of
+
+
+def record_finding(environment):
+    with transaction.atomic():
+        record(
+            DeploymentEvent.FOUND, subject=environment, by=the_portal(), what="An image differs."
+        )
+
+
+def add_list(world, by):
+    return subscribe(
+        channel="email",
+        address="list@example.com",
+        events=["finding"],
+        project=world.project,
+        by=by,
+    )
+
+
+def remove(user):
+    for membership in Membership.objects.live().filter(user=user):
+        end_membership(membership, by=factories.admin())
+
+
+def let_expire(user):
+    past = timezone.now() - timedelta(seconds=1)
+    for model in (Membership, ProjectUserObjectPermission):
+        model.objects.filter(user=user).update(expires_at=past)
+
+
+def test_an_account_without_a_role_is_not_mailed_findings(world):
+    for user in (world.olga, world.vera):
+        subscribe(channel="email", events=["finding"], by=user)
+    record_finding(world.staging)
+    received = read_and_send()
+    assert "vera" in received
+    assert "olga" not in received
+    assert not Delivery.objects.filter(subscription__owner=world.olga).exists()
+
+
+def test_visibility_is_checked_again_at_send_time(world):
+    subscribe(channel="email", events=["finding"], by=world.vera)
+    record_finding(world.staging)
+    read()
+    remove(world.vera)
+    send()
+    assert "vera" not in mails()
+    assert Delivery.objects.get(subscription__owner=world.vera).state == "not_needed"
+
+
+@pytest.mark.parametrize("route", ["ended", "expired", "team", "deactivated"])
+def test_removing_a_member_pauses_the_addresses_they_added(world, route):
+    admin, user = factories.admin(), factories.person("lena")
+    team = create_team(slug="leads", name="Leads", by=admin)
+    add_team_member(team, user, by=admin)
+    holder = {"team": team} if route == "team" else {"user": user}
+    give_membership(world.project, role=Role.objects.get(slug="project-admin"), by=admin, **holder)
+    subscription, unaffected = add_list(world, user), add_list(world, world.oskar)
+    {
+        "ended": lambda: remove(user),
+        "expired": lambda: (let_expire(user), expire_memberships()),
+        "team": lambda: remove_team_member(team, user, by=admin),
+        "deactivated": lambda: deactivate_person(user, by=admin),
+    }[route]()
+    assert list(Subscription.objects.exclude(paused_at=None)) == [subscription]
+    assert Event.objects.get(type="notifications.paused").stream == subscription.audit_stream
+    record_finding(world.staging)
+    assert len(read_and_send()["list"]) == 1
+    assert Delivery.objects.get(subscription=unaffected).state == "sent"
+
+
+def test_an_expiry_pauses_before_the_sweep_runs(world):
+    add_list(world, world.oskar)
+    let_expire(world.oskar)
+    record_finding(world.staging)
+    assert "list" not in read_and_send()
+    assert Subscription.objects.get(only_mine=False).paused_at
+
+
+def test_demoting_an_administrator_pauses_organization_wide_subscriptions(world):
+    User.objects.filter(pk=world.olga.pk).update(is_superuser=True)
+    subscribe(channel="email", address="list@example.com", events=["finding"], by=world.olga)
+    User.objects.filter(pk=world.olga.pk).update(is_superuser=False)
+    record_finding(world.staging)
+    assert "list" not in read_and_send()
+    assert client_of(world.olga).get("/api/v1/deliveries/").json()["results"] == []
+
+
+def test_the_pause_follows_whoever_changed_the_address(world):
+    lena = factories.member("lena", world.project, "project-admin")
+    subscription = add_list(world, world.oskar)
+    change_subscription(subscription.pk, {"address": "lena@private.example.com"}, by=lena)
+    Subscription.objects.update(destination_set_by=None)  # as the previous version stored it
+    migration = import_module("integrations.notifications.migrations.0005_who_set_destinations")
+    migration.find_who_set_destinations(apps, None)
+    remove(lena)
+    subscription.refresh_from_db()
+    assert subscription.paused_at
+
+
+def test_a_project_admin_confirms_and_queued_messages_are_sent(world):
+    lena = factories.member("lena", world.project, "project-admin")
+    url = f"/api/v1/subscriptions/{add_list(world, lena).pk}/"
+    remove(lena)
+    record_finding(world.staging)
+    assert "list" not in read_and_send()
+    assert client_of(lena).get(url).status_code == 404
+    assert client_of(lena).post(f"{url}confirm/").status_code == 404
+    factories.member("lena", world.project, "viewer")
+    assert client_of(lena).post(f"{url}confirm/").status_code == 403
+    oskar = client_of(world.oskar)
+    assert oskar.get(url).json()["paused_at"]
+    assert oskar.post(f"{url}test/").status_code == 409
+    assert oskar.post(f"{url}confirm/").json()["paused_at"] is None
+    assert oskar.post(f"{url}confirm/").status_code == 409
+    remove(lena)
+    assert "list" in read_and_send()
+
+
+def test_the_page_offers_to_confirm(world, client):
+    lena = factories.member("lena", world.project, "project-admin")
+    url = f"/account/notifications/{add_list(world, lena).pk}/"
+    remove(lena)
+    client.force_login(world.oskar)
+    assert "Paused" in client.get("/account/notifications/").text
+    assert "Confirm and resume" in client.get(url).text
+    assert "Send a test" in client.post(f"{url}confirm/", follow=True).text
+
+
+def test_a_paused_ticket_gate_is_not_called_and_still_blocks(world, secrets, server):
+    subscribe(
+        channel="servicenow-gate",
+        address=server.url,
+        secret="token",
+        events=["deployed"],
+        project=world.project,
+        by=world.oskar,
+    )
+    remove(world.oskar)
+    request = world.signed(world.request())
+    ERRAND.look()
+    ERRAND.run(DecidingSystem.objects.get().pk, worker="test")
+    assert server.calls == []
+    assert "confirms the subscription" in DecidingSystem.objects.get().trouble
+    assert request.state != "queued"
+    assert not request.deployments.exists()

@@ -1,0 +1,369 @@
+"""A secret reaches only the projects and hosts it is bound to."""
+
+from importlib import import_module
+
+import pytest
+from django.apps import apps
+from django.db import transaction
+
+from assurance.destinations.actions.create import create_destination
+from audit.models import Event
+from audit.streaming.wanted import Wanted
+from audit.webhooks import SecretUnreadable
+from catalog.errors import InvalidInput
+from catalog.secrets.actions import create_binding, revoke_binding
+from catalog.secrets.models import SecretBinding, SecretSource
+from catalog.secrets.reference import SecretRef, find_owner
+from catalog.secrets.store import read_secret
+from deployments.actions.create_cluster import create_cluster
+from deployments.actions.set_target import TargetSpec, set_target
+from deployments.executors.kubernetes.clusters import cluster_of
+from deployments.executors.port import DefiniteNo
+from deployments.executors.webhook.calling import secret_of
+from deployments.secrets import filter_by_credentials
+from integrations.calling import Away
+from integrations.deployment_gates.actions.connect import connect
+from integrations.deployment_gates.calls import signature_of
+from integrations.deployment_gates.errors import CallRefused
+from integrations.deployment_gates.secrets import load_credentials
+from integrations.forges.actions.name_repository import name_repository
+from integrations.forges.looking import calls_to
+from integrations.notifications.actions.ask_for_test import ask_for_test
+from integrations.notifications.actions.change import change_subscription
+from integrations.notifications.actions.subscribe import subscribe
+from integrations.notifications.models import Subscription
+from integrations.notifications.registry import known_channels
+from models_registry.actions.change_registry import change_registry
+from models_registry.actions.create_registry import RegistrySpec, create_registry
+from models_registry.actions.set_trigger import TriggerSpec, change_trigger, create_trigger
+from models_registry.clients.port import RegistryRefused
+from models_registry.work import connect as connect_registry
+from tests import factories
+from tests.notifications.telling import send
+from tests.support.callers import client_of
+
+pytestmark = pytest.mark.usefixtures("secrets")
+
+GITHUB = "https://api.github.com/repos/acme/payments"
+OTHER = "https://other.example.com/repos/acme/lending"
+CHANNELS = [name for name, channel in known_channels().items() if "secret" in channel.needs]
+
+
+def add_subscription(project, by, secret="token", address=GITHUB, channel="github"):
+    takes_address = "address" in (
+        *known_channels()[channel].needs,
+        *known_channels()[channel].takes,
+    )
+    return subscribe(
+        channel=channel,
+        address=address if takes_address else "",
+        secret=secret,
+        events=["deployed"],
+        project=project,
+        by=by,
+    )
+
+
+def revoke_all():
+    for binding in SecretBinding.objects.active():
+        revoke_binding(binding.pk, by=factories.admin())
+
+
+def test_another_projects_token_is_not_sent_to_the_admins_own_url(world, lena, server):
+    add_subscription(world.project, world.oskar)
+    body = {
+        "channel": "github",
+        "address": f"{server.url}/repos/a/b",
+        "secret": "token",
+        "events": ["deployed"],
+        "project": "lending",
+    }
+    response = client_of(lena).post("/api/v1/subscriptions/", body)
+    assert response.json()["code"] == "invalid"
+    assert "not bound to this project" in response.json()["detail"]
+    assert b"payments" not in response.content
+    assert Subscription.objects.count() == 1
+
+
+@pytest.mark.parametrize("channel", CHANNELS)
+def test_every_channel_checks_the_binding_when_configured(world, lending, lena, channel):
+    add_subscription(world.project, world.oskar)
+    with pytest.raises(InvalidInput, match="not bound to this project"):
+        add_subscription(lending, lena, channel=channel)
+
+
+@pytest.mark.parametrize("channel", CHANNELS)
+def test_every_channel_checks_the_binding_when_sending(world, secrets, server, channel):
+    (secrets / "token").write_text(server.url)
+    subscription = add_subscription(
+        world.project, world.oskar, channel=channel, address=f"{server.url}/repos/a/b"
+    )
+    ask_for_test(subscription.pk, by=world.oskar)
+    send()
+    assert len(server.calls) == 1
+    revoke_all()
+    subscription = Subscription.objects.filter(pk=subscription.pk)
+    subscription.update(ended_at=None)  # Slack reads the server's 404 as a deleted channel
+    ask_for_test(subscription.get().pk, by=world.oskar)
+    send()
+    assert len(server.calls) == 1
+    assert "revoked binding" in subscription.get().trouble
+
+
+@pytest.mark.parametrize(
+    "configure",
+    [
+        lambda project, by: name_repository(
+            project, address="https://github.com/acme/payments", secret="token", by=by
+        ),
+        lambda project, by: connect(
+            project, system="pipeline", url=OTHER, credentials="token", by=by
+        ),
+        lambda project, by: connect(
+            project, system="terraform", url=OTHER, environment="staging", secret="token", by=by
+        ),
+    ],
+    ids=["repository", "gate credentials", "gate key"],
+)
+def test_other_features_reject_another_projects_secret(world, lending, lena, configure):
+    add_subscription(world.project, world.oskar)
+    with pytest.raises(InvalidInput, match="not bound to this project"):
+        configure(lending, lena)
+
+
+def test_a_project_admin_cannot_redirect_their_own_secret(world):
+    subscription = add_subscription(world.project, world.oskar)
+    with pytest.raises(InvalidInput, match=r"not bound to other\.example\.com"):
+        change_subscription(subscription.pk, {"address": OTHER}, by=world.oskar)
+    change_subscription(subscription.pk, {"address": f"{GITHUB}-2"}, by=world.oskar)
+
+
+def test_registry_and_trigger_tokens_cannot_be_redirected(world):
+    by, secret = world.oskar, "payments.token"
+    spec = RegistrySpec(tracking_url="https://mlflow.example.com", credentials=secret)
+    registry = create_registry(world.project, "mlflow", spec, by=by)
+    with pytest.raises(InvalidInput, match="not bound to other"):
+        change_registry(registry, RegistrySpec(tracking_url=OTHER, credentials=secret), by=by)
+    job = {"address": "https://other.example.com/job/train", "secret": secret}
+    trigger = create_trigger(world.project, None, TriggerSpec(kind="webhook", **job), by=by)
+    with pytest.raises(InvalidInput, match="not bound to other"):
+        change_trigger(trigger, TriggerSpec(kind="jenkins", **job), by=by)
+
+
+def test_a_chat_url_cannot_be_reused_as_a_token(world):
+    add_subscription(world.project, world.oskar, channel="slack")
+    with pytest.raises(InvalidInput, match="not bound to other"):
+        add_subscription(world.project, world.oskar, address=OTHER)
+
+
+def test_one_name_in_two_directories_is_two_secrets(world, settings, tmp_path):
+    settings.GATE_SECRETS_DIR = str(tmp_path / "gates")
+    connect(
+        world.project,
+        system="terraform",
+        url=OTHER,
+        environment="staging",
+        secret="token",
+        by=world.oskar,
+    )
+    add_subscription(world.project, world.oskar)
+    assert SecretBinding.objects.count() == 2
+
+
+def test_first_use_is_audited(world):
+    add_subscription(world.project, world.oskar)
+    add_subscription(world.project, world.oskar)
+    event = Event.objects.get(type="secrets.bound")
+    assert (event.project, event.actor) == ("payments", world.oskar.pseudonym)
+    assert event.facts["data"]["destination"] == "api.github.com"
+    assert event.facts["data"]["first_use"] is True
+
+
+def test_first_use_can_be_restricted_to_administrators(world, settings):
+    settings.SECRETS_FIRST_USE = "administrators"
+    with pytest.raises(InvalidInput, match="SECRETS_FIRST_USE"):
+        add_subscription(world.project, world.oskar)
+    add_subscription(world.project, world.oskar, secret="payments.token")
+    add_subscription(world.project, factories.admin())
+    add_subscription(world.project, world.oskar)
+
+
+def test_a_prefixed_file_binds_only_to_its_project(world, lending, lena):
+    for by in (lena, factories.admin()):
+        with pytest.raises(InvalidInput, match="reserved"):
+            add_subscription(lending, by, secret="payments.token")
+    with pytest.raises(InvalidInput, match="reserved"):
+        create_binding(
+            name="payments.token", source="notifications", all_projects=True, by=factories.admin()
+        )
+
+
+def test_the_longest_slug_owns_a_prefixed_file(world):
+    factories.project("pay", environments=[])
+    factories.project("pay-eu", environments=[])
+    owners = {
+        "pay": "pay",
+        "pay.token": "pay",
+        "pay-token": "pay",
+        "pay.eu.token": "pay",
+        "pay-eu.token": "pay-eu",
+        "pay-eu_token": "pay-eu",
+        "payments.token": "payments",
+        "payroll.token": None,
+    }
+    assert {name: getattr(find_owner(name), "slug", None) for name in owners} == owners
+
+
+def test_a_new_project_does_not_take_over_a_file_named_like_it(world):
+    add_subscription(world.project, world.oskar)
+    project = factories.project("token", environments=[])
+    with pytest.raises(InvalidInput, match="not bound to this project"):
+        add_subscription(project, factories.member("lena", project, "project-admin"))
+
+
+def test_a_revoked_secret_does_not_become_unused(world, lending, lena):
+    add_subscription(world.project, world.oskar)
+    revoke_all()
+    for project, by in ((world.project, world.oskar), (lending, lena)):
+        with pytest.raises(InvalidInput):
+            add_subscription(project, by)
+
+
+def test_secrets_of_the_audit_stream_are_not_available_to_projects(world):
+    wanted = Wanted(name="siem", kind="webhook", url=OTHER, signing_secret="token")
+    create_destination(wanted, by=factories.admin())
+    with pytest.raises(InvalidInput, match="not bound to this project"):
+        add_subscription(world.project, world.oskar)
+
+
+def test_a_reference_stored_without_a_binding_follows_the_first_use_rules(world, lending):
+    source = SecretSource.NOTIFICATIONS
+    assert read_secret(SecretRef(source, "token", world.project.pk, GITHUB)) == "s3cret-value"
+    with pytest.raises(SecretUnreadable, match="not bound to this project"):
+        read_secret(SecretRef(source, "token", lending.pk, GITHUB))
+
+
+@pytest.fixture
+def features(world):
+    """One reference of every feature."""
+    project, by = world.project, factories.admin()
+    add_subscription(project, by, channel="pagerduty", address="")
+    add_subscription(None, by, channel="slack", secret="chat")
+    create_cluster("east", server="https://east.example.com:6443", credentials="east", by=by)
+    job = TriggerSpec(kind="jenkins", address="https://ci.example.com/job/t", secret="payments.ci")
+    create_trigger(project, None, job, by=by)
+    webhook = TargetSpec(executor="webhook", webhook_url=OTHER, webhook_secret="payments.token")
+    registry = RegistrySpec(
+        tracking_url=OTHER, credentials="payments.token", webhook_secret="payments"
+    )
+    return {
+        "repository": name_repository(
+            project, address="https://github.com/a/b", secret="token", by=by
+        ),
+        "gate": connect(
+            project,
+            system="github",
+            url=OTHER,
+            account="1",
+            secret="token",
+            credentials="token",
+            by=by,
+        ),
+        "target": set_target(world.staging, webhook, by=by),
+        "registry": create_registry(project, "mlflow", registry, by=by),
+    }
+
+
+def test_every_feature_checks_the_binding_at_the_time_of_use(features):
+    uses = [
+        (Away, lambda: calls_to(features["repository"])),
+        (Away, lambda: load_credentials(features["gate"])),
+        (CallRefused, lambda: signature_of(features["gate"], b"{}", "sha256")),
+        (DefiniteNo, lambda: secret_of(features["target"])),
+        (RegistryRefused, lambda: connect_registry(features["registry"])),
+    ]
+    assert all(use() for _, use in uses)
+    revoke_all()
+    for error, use in uses:
+        with pytest.raises(error):
+            use()
+
+
+def test_the_upgrade_derives_the_same_bindings_as_the_features(features):
+    migration = import_module("catalog.secrets.migrations.0002_bind_existing_references")
+    columns = ("name", "source", "project", "all_projects", "host")
+    expected = set(SecretBinding.objects.values_list(*columns))
+    with transaction.atomic():
+        SecretBinding.objects.all().delete()
+        migration.bind_references(apps, None)
+        assert set(SecretBinding.objects.values_list(*columns)) == expected
+        transaction.set_rollback(True)
+    assert len(expected) == 10
+
+
+def test_cluster_credentials_are_shared_until_an_administrator_narrows_them(world, lending, lena):
+    admin = factories.admin()
+    cluster = create_cluster(
+        "east", server="https://east.example.com", credentials="token", by=admin
+    )
+
+    def select(environment, namespace, by):
+        spec = TargetSpec(executor="kubernetes", cluster=cluster, namespace=namespace)
+        return set_target(environment, spec, by=by)
+
+    theirs = select(lending.environments.first(), "lending", lena)
+    revoke_all()
+    create_binding(
+        name="token", source="kubernetes", project=world.project, host="east.example.com", by=admin
+    )
+    ours = select(world.staging, "payments", world.oskar)
+    assert filter_by_credentials([ours, theirs]) == [ours]
+    with pytest.raises(DefiniteNo, match="revoked binding"):
+        cluster_of(theirs)
+    with pytest.raises(InvalidInput, match="revoked binding"):
+        select(lending.environments.last(), "lending", lena)
+
+
+def test_administrators_manage_bindings_through_the_api(world, lending, lena):
+    add_subscription(world.project, world.oskar)
+    admin, url = client_of(factories.admin()), "/api/v1/secret-bindings/"
+    body = {
+        "name": "token",
+        "directory": "notifications",
+        "project": "lending",
+        "host": "API.github.com",
+    }
+    assert client_of(lena).post(url, body).status_code == 403
+    assert client_of(lena).get(url).status_code == 403
+    assert admin.post(url, {**body, "host": "https://x/"}).json()["code"] == "invalid"
+    binding = admin.post(url, body).json()
+    assert admin.post(url, body).status_code == 409
+    add_subscription(lending, lena)
+    revoke = f"{url}{binding['id']}/revoke/"
+    assert client_of(lena).post(revoke).status_code == 403
+    assert admin.post(revoke).json()["revoked_at"]
+    assert admin.post(revoke).status_code == 409
+    assert [row["project"] for row in admin.get(f"{url}?active=true").json()["results"]] == [
+        "payments"
+    ]
+
+
+def test_the_status_page_lists_shared_secrets(world, lending, client):
+    add_subscription(world.project, world.oskar)
+    client.force_login(factories.admin())
+    assert "No secret is shared" in client.get("/system/").text
+    form = {
+        "name": "token",
+        "source": "notifications",
+        "project": lending.pk,
+        "host": "api.github.com",
+    }
+    assert client.post("/secrets/bind/", form).status_code == 302
+    shared = "Shared by project lending (api.github.com), project payments (api.github.com)."
+    assert shared in client.get("/system/").text
+    assert "s3cret-value" not in client.get("/secrets/").text
+    client.post(f"/secrets/{SecretBinding.objects.get(project=lending).pk}/revoke/")
+    assert "No secret is shared" in client.get("/system/").text
+    client.force_login(world.oskar)
+    assert client.get("/secrets/").status_code == 403
+    assert client.post("/secrets/bind/", form).status_code == 403
