@@ -8,8 +8,10 @@ from typing import TypeVar
 from django.conf import settings
 from django.utils import timezone
 
-from audit.webhooks import SecretUnreadable, read_secret
+from audit.webhooks import SecretUnreadable
+from catalog.secrets.store import read_secret
 from models_registry.actions import carry_out_retraining as steps
+from models_registry.clients.secrets import trigger_ref
 from models_registry.clients.triggers.port import (
     Begun,
     Found,
@@ -63,11 +65,9 @@ def order_of(request: RetrainingRequest) -> Order:
     """
     trigger = request.trigger
     try:
-        secret = read_secret(settings.RETRAINING_SECRETS_DIR, trigger.secret)
+        secret = read_secret(trigger_ref(trigger))
     except SecretUnreadable as error:
-        raise ToolRefused(
-            f"{error} The operator mounts it as a file in RETRAINING_SECRETS_DIR."
-        ) from error
+        raise ToolRefused(str(error)) from error
     return Order(
         own_id=request.own_id,
         model=request.model.name,

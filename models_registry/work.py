@@ -31,6 +31,7 @@ from models_registry.clients.port import (
     RunSeen,
     StoredVersion,
 )
+from models_registry.clients.secrets import load_registry_secret
 from models_registry.digesting import FilesRead, read_files, without_files
 from models_registry.errors import LeaseLost
 from models_registry.identity import difference, name_now
@@ -52,7 +53,7 @@ _NOT_READ_YET = "MLflow cannot read the files itself:"
 class Connect(Protocol):
     """What settings.MODEL_REGISTRY_CLIENT names."""
 
-    def __call__(self, tracking_url: str, credentials: str) -> ModelRegistry:
+    def __call__(self, tracking_url: str, secret: str) -> ModelRegistry:
         """Return the registry at the address."""
 
 
@@ -63,7 +64,7 @@ def connect(registry: Registry) -> ModelRegistry:
         RegistryRefused: its secret cannot be read.
     """
     opened = cast("Connect", import_string(settings.MODEL_REGISTRY_CLIENT))
-    return opened(registry.tracking_url, registry.credentials)
+    return opened(registry.tracking_url, load_registry_secret(registry, "credentials"))
 
 
 def holder_name() -> str:

@@ -15,6 +15,7 @@ from deployments.executors.port import Executor
 from deployments.executors.registry import known_executors, target_fields
 from deployments.models import Target
 from deployments.queue import nudge_reevaluation_of
+from deployments.secrets import bind_target_secrets
 from deployments.target_lock import refuse_while_carried_out
 from deployments.testing import want_test
 
@@ -51,6 +52,7 @@ def set_target(environment: Environment, spec: TargetSpec, *, by: User) -> Targe
     target = target or Target(environment=environment, revision=0)
     _fill(target, executor, spec)
     _check(target, executor)
+    bind_target_secrets(target, by=by)
     target.revision += 1
     target.save()
     record(

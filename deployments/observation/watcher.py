@@ -21,12 +21,13 @@ from audit.origin import Origin, coming_from
 from deployments.actions.note_gap import note_gap
 from deployments.actions.note_what_runs import note_what_runs
 from deployments.clients.watching import WatchedCluster
-from deployments.executors.kubernetes.clusters import cluster_of
+from deployments.executors.kubernetes.clusters import connect_cluster
 from deployments.executors.registry import executor_of
 from deployments.findings.waiting import Waiting
 from deployments.models import Deployment, Target, Watcher
 from deployments.observation.lookout import Lookout, Pace
 from deployments.observation.mirror import Sighting
+from deployments.secrets import filter_by_credentials
 
 INTERVAL: Final = 1.0
 """Seconds between two looks for targets that came, changed or went. What clusters tell wakes at once."""
@@ -125,7 +126,8 @@ class WatchingProcess:
             .select_related("environment__project", "cluster")
             .annotate(**_STAND)
         )
-        present = {each.pk: each for each in targets if executor_of(each).binds_workloads}
+        allowed = filter_by_credentials(targets)
+        present = {each.pk: each for each in allowed if executor_of(each).binds_workloads}
         for pk, watched in list(self._watched.items()):
             if pk not in present or present[pk].revision != watched.target.revision:
                 watched.lookout.stop()
@@ -151,7 +153,7 @@ class WatchingProcess:
 
 
 def _connects_to(target: Target) -> Callable[[], WatchedCluster]:
-    return lambda: cluster_of(target)
+    return lambda: connect_cluster(target)
 
 
 def take_lead(name: str) -> bool:

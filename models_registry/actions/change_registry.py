@@ -7,9 +7,11 @@ from audit.record import record
 from catalog.locking import locked
 from catalog.models import User
 from catalog.permissions import Permission, require
+from catalog.secrets.binding import bind_secret
 from catalog.validation import in_words
 from models_registry.actions.create_registry import RegistrySpec, check, fill
 from models_registry.audit_events import ModelEvent
+from models_registry.clients.secrets import registry_refs
 from models_registry.models import Registry, Sync
 from models_registry.queue import nudge_sync
 
@@ -29,6 +31,7 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
     registry.project = project
     require(Permission.MANAGE_PROJECT, by, project)
     before = {name: getattr(registry, name) for name in _FIELDS}
+    old_refs = registry_refs(registry)
     fill(registry, spec)
     check(registry)
     changed = {
@@ -38,6 +41,9 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
     }
     if not changed:
         return registry
+    for field, ref in registry_refs(registry).items():
+        if ref != old_refs[field]:
+            bind_secret(ref, field=field, by=by)
     registry.save(update_fields=_FIELDS)
     # Whoever reads it now reads with the old settings: their lease ends, and what they saw is not written.
     Sync.objects.filter(registry=registry).update(

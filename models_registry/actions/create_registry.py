@@ -11,8 +11,10 @@ from audit.record import record
 from catalog.locking import locked
 from catalog.models import Project, User
 from catalog.permissions import Permission, require
+from catalog.secrets.binding import bind_secret
 from catalog.validation import check_fields, refusing_duplicates
 from models_registry.audit_events import ModelEvent
+from models_registry.clients.secrets import registry_refs
 from models_registry.errors import RegistryUnfit
 from models_registry.models import Registry, Sync
 from models_registry.naming import patterns_of
@@ -54,6 +56,8 @@ def create_registry(project: Project, name: str, spec: RegistrySpec, *, by: User
     registry = Registry(project=project, name=name, created_by=by)
     fill(registry, spec)
     check(registry, "name")
+    for field, ref in registry_refs(registry).items():
+        bind_secret(ref, field=field, by=by)
     with refusing_duplicates("name", f"The project has a registry {name!r} already."):
         registry.save(force_insert=True)
     Sync.objects.create(registry=registry)

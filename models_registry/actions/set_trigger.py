@@ -12,9 +12,11 @@ from audit.record import record
 from catalog.locking import locked
 from catalog.models import Project, User
 from catalog.permissions import Permission, require
+from catalog.secrets.binding import bind_secret
 from catalog.validation import check_fields, in_words, refusing_duplicates
 from models_registry.actions.create_registry import refuse_literal
 from models_registry.audit_events import RetrainingEvent
+from models_registry.clients.secrets import trigger_ref
 from models_registry.errors import TriggerUnfit
 from models_registry.models import RegisteredModel, RetrainingTrigger, TriggerKind
 
@@ -80,6 +82,7 @@ def create_trigger(
     trigger = RetrainingTrigger(project=project, model=model, created_by=by)
     _fill(trigger, spec)
     _check(trigger)
+    bind_secret(trigger_ref(trigger), field="secret", by=by)
     with refusing_duplicates("model", f"There is a trigger for {trigger.whose} already."):
         trigger.save(force_insert=True)
     record(
@@ -115,6 +118,8 @@ def change_trigger(trigger: RetrainingTrigger, spec: TriggerSpec, *, by: User) -
     }
     if not changed:
         return trigger
+    if changed.keys() & {"kind", "address", "secret"}:
+        bind_secret(trigger_ref(trigger), field="secret", by=by)
     trigger.save(update_fields=FIELDS)
     record(
         RetrainingEvent.TRIGGER_CHANGED,

@@ -6,7 +6,7 @@ from uuid import UUID
 from django.db import transaction
 
 from models_registry.clients.port import RegistryRefused
-from models_registry.clients.secrets import secret_of
+from models_registry.clients.secrets import load_registry_secret
 from models_registry.errors import UnknownWebhook, WebhookRefused
 from models_registry.models import Hint, Registry, WebhookDelivery
 from models_registry.naming import belongs
@@ -28,7 +28,7 @@ def take_delivery(key: UUID, headers: Mapping[str, str], body: bytes) -> str:
     if registry is None or not registry.webhook_secret:
         raise UnknownWebhook("No registry takes webhooks at this address.")
     try:
-        secret = secret_of(registry.webhook_secret)
+        secret = load_registry_secret(registry, "webhook_secret")
     except RegistryRefused as error:
         raise WebhookRefused(
             "The secret of this registry's webhooks cannot be read, so no signature can be checked."

@@ -31,7 +31,6 @@ from models_registry.clients.port import (
     StoredVersion,
     VersionSeen,
 )
-from models_registry.clients.secrets import secret_of
 from models_registry.clients.transport import Transport
 
 MODELS_PER_PAGE: Final = 1000
@@ -47,18 +46,10 @@ _API: Final = "/api/2.0/mlflow"
 _IN_ORDER: Final = ["name ASC", "version_number ASC"]
 
 
-def connect(tracking_url: str, credentials: str) -> "MlflowRegistry":
-    """Return the registry at an address; ``credentials`` names the file with its secret, if it needs one.
-
-    Raises:
-        RegistryRefused: the secret cannot be read.
-    """
-    user = password = token = ""
-    if credentials:
-        secret = secret_of(credentials)
-        user, colon, password = secret.partition(":")
-        if not colon:
-            user, token = "", secret
+def connect(tracking_url: str, secret: str) -> "MlflowRegistry":
+    """Return the registry at an address; ``secret`` is a token, ``user:password`` or empty."""
+    user, colon, password = secret.partition(":")
+    user, token = (user, "") if colon else ("", secret)
     host, authorities = tracking_url.rstrip("/"), settings.MLFLOW_CA_FILE
     return MlflowRegistry(Transport(host, user, password, token, authorities))
 

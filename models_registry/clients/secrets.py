@@ -1,33 +1,36 @@
-"""Secrets that the operator mounts as files in MLFLOW_CREDENTIALS_DIR; registries name the file."""
+"""The secrets that registries and retraining triggers use."""
 
-from pathlib import Path
-
-from django.conf import settings
-
+from audit.webhooks import SecretUnreadable
+from catalog.secrets.models import SecretSource
+from catalog.secrets.reference import SecretRef
+from catalog.secrets.store import read_secret
 from models_registry.clients.port import RegistryRefused
-
-LARGEST = 16 * 1024
-"""Bytes: a secret is a line, and nobody reads a file of another kind by mistake."""
+from models_registry.models import Registry, RetrainingTrigger, TriggerKind
 
 
-def secret_of(name: str) -> str:
-    """Return the file's text without the blanks around it.
+def registry_refs(registry: Registry) -> dict[str, SecretRef]:
+    """Return a registry's secrets by field name."""
+    source, project_id = SecretSource.MLFLOW, registry.project_id
+    return {
+        "credentials": SecretRef(source, registry.credentials, project_id, registry.tracking_url),
+        "webhook_secret": SecretRef(source, registry.webhook_secret, project_id),
+    }
+
+
+def trigger_ref(trigger: RetrainingTrigger) -> SecretRef:
+    """Return a trigger's secret. A webhook only signs with it; the other kinds send it."""
+    url = "" if trigger.kind == TriggerKind.WEBHOOK else trigger.address
+    return SecretRef(SecretSource.RETRAINING, trigger.secret, trigger.project_id, url)
+
+
+def load_registry_secret(registry: Registry, field: str) -> str:
+    """Return the value of the secret that a field names; empty if it names none.
 
     Raises:
-        RegistryRefused: it cannot be read, or it is empty.
+        RegistryRefused: the secret is missing, or not bound to this project and host.
     """
-    if not settings.MLFLOW_CREDENTIALS_DIR:
-        raise RegistryRefused(
-            f"The secret {name} cannot be read: the operator has not set MLFLOW_CREDENTIALS_DIR."
-        )
+    ref = registry_refs(registry)[field]
     try:
-        with (Path(settings.MLFLOW_CREDENTIALS_DIR) / name).open(encoding="utf-8") as file:
-            text = file.read(LARGEST).strip()
-    except (OSError, UnicodeDecodeError) as error:
-        raise RegistryRefused(
-            f"The secret {name} cannot be read. The operator mounts it as a file in "
-            "MLFLOW_CREDENTIALS_DIR."
-        ) from error
-    if not text:
-        raise RegistryRefused(f"The secret {name} is empty.")
-    return text
+        return read_secret(ref) if ref.name else ""
+    except SecretUnreadable as error:
+        raise RegistryRefused(str(error)) from error

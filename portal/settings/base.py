@@ -36,6 +36,7 @@ INSTALLED_APPS = [
     "rest_framework",
     "audit",
     "catalog",
+    "catalog.secrets",
     "models_registry",
     "releases",
     "deployments",
@@ -381,6 +382,10 @@ RETRAINING_SECRETS_DIR = env_str("RETRAINING_SECRETS_DIR", default=WEBHOOK_SECRE
 NOTIFICATION_SECRETS_DIR = env_str("NOTIFICATION_SECRETS_DIR", default=WEBHOOK_SECRETS_DIR)
 # Files with the secrets that sign the calls of CI systems (docs/gates.md). The web reads them.
 GATE_SECRETS_DIR = env_str("GATE_SECRETS_DIR", default=NOTIFICATION_SECRETS_DIR)
+# Who may bind a secret file that is unused and not named after a project (docs/secrets.md).
+SECRETS_FIRST_USE = env_choice(
+    "SECRETS_FIRST_USE", ("projects", "administrators"), default="projects"
+)
 # The demo keeps its messages instead of sending them: what takes (channel, receiver, messages).
 MESSAGES_STAY_IN = ""
 MAILBOX_URL = ""

@@ -270,6 +270,7 @@ IN_PROJECT = {
     ),
     "subscriptions_change": ("PATCH", "subscriptions/{subscription}/", {"events": ["failed"]}),
     "subscriptions_test": ("POST", "subscriptions/{subscription}/test/", None),
+    "subscriptions_confirm": ("POST", "subscriptions/{subscription}/confirm/", None),
     "subscriptions_end": ("DELETE", "subscriptions/{subscription}/", None),
     "deliveries_send_again": ("POST", "deliveries/{delivery}/send-again/", None),
 }
@@ -308,6 +309,8 @@ OF_THE_PORTAL = {
     ),
     "holds_lift": ("POST", "privacy/holds/1/lift/", None),
     "retention_set": ("PUT", "privacy/retention/addresses/", {"days": 90}),
+    "secret_bindings_create": ("POST", "secret-bindings/", {"name": "chat", "directory": "gates"}),
+    "secret_bindings_revoke": ("POST", "secret-bindings/1/revoke/", None),
     "policies_create": ("POST", "policies/", {"name": "strict"}),
     "policy_versions_save": ("POST", "policies/standard/versions/", {"gates": []}),
     "policy_versions_publish": ("POST", "policies/standard/versions/1/publish/", None),
@@ -355,6 +358,7 @@ READING = {"audit_packs_request"}  # a pack holds what its reader may read, and 
 OF_ONES_OWN = {
     "deliveries_send_again",
     "subscriptions_change",
+    "subscriptions_confirm",
     "subscriptions_end",
     "subscriptions_test",
 }

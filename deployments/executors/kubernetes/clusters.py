@@ -8,11 +8,14 @@ from typing import Protocol
 from django.conf import settings
 from django.utils.module_loading import import_string
 
+from audit.webhooks import SecretUnreadable
+from catalog.secrets.store import authorize_secret
 from deployments.clients.connection import ClusterConnection
 from deployments.clients.serving import ServingCluster
 from deployments.clients.watching import WatchedCluster
 from deployments.executors.port import DefiniteNo
 from deployments.models import Target
+from deployments.secrets import credentials_ref
 
 
 class WholeCluster(ServingCluster, WatchedCluster, Protocol):
@@ -20,7 +23,22 @@ class WholeCluster(ServingCluster, WatchedCluster, Protocol):
 
 
 def cluster_of(target: Target) -> WholeCluster:
-    """Return the client of the target's cluster.
+    """Return the client of the target's cluster, if its project may use the credentials.
+
+    Raises:
+        DefiniteNo: it may not, or the target names no cluster.
+        ClusterRefused: the credentials are invalid.
+    """
+    if target.cluster is not None and target.cluster.credentials:
+        try:
+            authorize_secret(credentials_ref(target.cluster, target.environment.project_id))
+        except SecretUnreadable as error:
+            raise DefiniteNo(str(error)) from error
+    return connect_cluster(target)
+
+
+def connect_cluster(target: Target) -> WholeCluster:
+    """Return the client without a database query. The caller has checked the secret's binding.
 
     Raises:
         DefiniteNo: the target names no cluster.

@@ -9,8 +9,9 @@ from datetime import timedelta
 from typing import Any, Final
 from urllib.parse import quote
 
-from integrations.calling import Away, Gone, call, document, secret_named
+from integrations.calling import Away, Gone, call, document
 from integrations.deployment_gates.models import GateConnection, GateRequest
+from integrations.deployment_gates.secrets import load_credentials
 from integrations.deployment_gates.system import System
 
 _GOES_ON: Final = frozenset({"running", "on_hold", "failing"})
@@ -62,7 +63,7 @@ class CircleCI(System):
         raise Away(f"The workflow has not come to {name} yet.", wait=10)
 
     def _call(self, connection: GateConnection, method: str, path: str) -> Any:
-        token = secret_named(connection.credentials)
+        token = load_credentials(connection)
         if not token.isascii() or not token.isprintable():
             raise Away(f"{connection.credentials} holds no token: it must be one line of ASCII.")
         where, headers = f"{connection.url}/api/v2/{path}", {"circle-token": token}

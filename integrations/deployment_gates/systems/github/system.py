@@ -13,10 +13,11 @@ import jwt
 import orjson
 
 from audit.parts import part_of
-from integrations.calling import Away, Gone, call, document, secret_named
+from integrations.calling import Away, Gone, call, document
 from integrations.deployment_gates.calls import check_address, check_signature, signature_of
 from integrations.deployment_gates.models import GateConnection, GateRequest
 from integrations.deployment_gates.naming import number_in
+from integrations.deployment_gates.secrets import load_credentials
 from integrations.deployment_gates.system import Question, System
 from integrations.notifications.message import shortened
 
@@ -119,7 +120,7 @@ def _signed(connection: GateConnection) -> str:
     now = int(time.time())
     claims = {"iss": connection.account, "iat": now - 60, "exp": now + 540}
     try:
-        return jwt.encode(claims, secret_named(connection.credentials), algorithm="RS256")
+        return jwt.encode(claims, load_credentials(connection), algorithm="RS256")
     except (ValueError, TypeError, jwt.PyJWTError) as error:
         raise Away(f"{connection.credentials} holds no private key of a GitHub App.") from error
 

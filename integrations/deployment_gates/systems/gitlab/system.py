@@ -9,9 +9,10 @@ from typing import Any, Final
 from urllib.parse import quote
 
 from audit.parts import part_of
-from integrations.calling import Away, Gone, Refused, call, document, secret_named
+from integrations.calling import Away, Gone, Refused, call, document
 from integrations.deployment_gates.models import GateConnection, GateRequest
 from integrations.deployment_gates.naming import repository_in
+from integrations.deployment_gates.secrets import load_credentials
 from integrations.deployment_gates.system import Question, System
 from integrations.notifications.message import shortened
 
@@ -81,7 +82,7 @@ class GitLab(System):
         return f"{connection.url}/api/v4/projects/{quote(connection.account, safe='')}"
 
     def _call(self, connection: GateConnection, method: str, where: str, body: Any) -> Any:
-        token = secret_named(connection.credentials)
+        token = load_credentials(connection)
         if not token.isascii() or not token.isprintable():
             raise Away(f"{connection.credentials} holds no token: it must be one line of ASCII.")
         headers = {"private-token": token}

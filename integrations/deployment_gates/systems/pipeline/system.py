@@ -10,8 +10,9 @@ from http import HTTPStatus
 from typing import Final
 
 from catalog.errors import InvalidInput
-from integrations.calling import Away, call, secret_named
+from integrations.calling import Away, call
 from integrations.deployment_gates.models import GateConnection, GateRequest
+from integrations.deployment_gates.secrets import load_credentials
 from integrations.deployment_gates.system import System
 
 
@@ -39,7 +40,7 @@ class Pipeline(System):
     ) -> None:
         """Call back."""
         path = request.answer["path"]
-        token = secret_named(connection.credentials)
+        token = load_credentials(connection)
         body = {"decision": "approved" if yes else "rejected", "reasons": [text]}
         where = f"{connection.url}/{str(path).lstrip('/')}"
         answer = call(where, body, {"authorization": token}, hidden=[token])
