@@ -22,6 +22,7 @@ from catalog.models import (
     User,
     the_portal,
 )
+from catalog.protection.erasure import erase_from_config_changes
 from catalog.reach import projects_of
 from catalog.under_way import Cause, stop_under_way
 
@@ -46,6 +47,7 @@ def erase(person: User) -> Erased:
         "tokens": tokens.update(name="(erased)"),
         "identities": identities,
         "profile": 1,
+        "configuration changes": erase_from_config_changes(person),
     }
     _erase_profile(person)
     sync_grants(*locked_projects(projects_of(person)))

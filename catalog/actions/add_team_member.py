@@ -1,7 +1,5 @@
 """Somebody joins a team, and gets its roles."""
 
-from django.db import transaction
-
 from audit.personal import name_of
 from audit.record import record
 from catalog.audit_events import CatalogEvent
@@ -11,10 +9,12 @@ from catalog.grants import sync_grants
 from catalog.locking import locked, locked_projects
 from catalog.models import Team, User
 from catalog.permissions import PortalPermission, require_portal
+from catalog.protection.access import review_team_member
+from catalog.protection.review import reviewed_action
 from catalog.reach import projects_of_team
 
 
-@transaction.atomic(durable=True)
+@reviewed_action
 def add_team_member(team: Team, person: User, *, by: User) -> Team:
     """Add a person to a team, wherever the team has roles.
 
@@ -22,6 +22,7 @@ def add_team_member(team: Team, person: User, *, by: User) -> Team:
         NotPermitted: without the portal permission ``manage_people``, or for oneself.
         InvalidInput: the account is no active person's.
         AlreadyExists: they are a member already.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     person = locked(person)
     team = locked(team)
@@ -31,6 +32,7 @@ def add_team_member(team: Team, person: User, *, by: User) -> Team:
         raise InvalidInput.of("user", f"{person.username} is no active person's account.")
     if team.members.filter(pk=person.pk).exists():
         raise AlreadyExists(f"{person.display_name} is in the team {team.slug} already.")
+    review_team_member(team, person)
     team.members.add(person)
     sync_grants(*locked_projects(projects_of_team(team)))
     record(

@@ -1,7 +1,5 @@
 """A person's name, job title, e-mail address and time zone."""
 
-from django.db import transaction
-
 from audit.personal import name_of
 from audit.record import record
 from catalog.audit_events import CatalogEvent
@@ -10,11 +8,13 @@ from catalog.errors import InvalidInput
 from catalog.locking import locked
 from catalog.models import Identity, IdentityKind, User
 from catalog.permissions import PortalPermission, require_portal
+from catalog.protection.access import review_identity_addition
+from catalog.protection.review import reviewed_action
 from catalog.reach import reevaluate_projects_of
 from catalog.validation import apply_changes, refusing_duplicates
 
 
-@transaction.atomic(durable=True)
+@reviewed_action
 def change_person(
     person: User,
     *,
@@ -33,6 +33,7 @@ def change_person(
         NotPermitted: without the portal permission ``manage_people``, or for the own e-mail address.
         InvalidInput: a field does not fit, or the address is somebody else's.
         AlreadyExists: the address is noted as somebody else's identity.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     person = locked(person)
     _permit(person, email=email, by=by)
@@ -49,6 +50,8 @@ def change_person(
         return person
     if "email" in changed:
         _note_address(person)
+        if person.email:
+            review_identity_addition(person, person.email, by=by)
     person.save(update_fields=changed)
     record(
         CatalogEvent.PERSON_CHANGED,

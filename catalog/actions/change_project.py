@@ -1,16 +1,25 @@
 """A project's name, description and risk tier."""
 
-from django.db import transaction
+from typing import Any
 
 from audit.record import record
 from catalog.audit_events import CatalogEvent
 from catalog.locking import locked
-from catalog.models import Project, User
+from catalog.models import Project, RiskTier, User
+from catalog.nudges import REEVALUATE_PROJECT, nudge
 from catalog.permissions import Permission, require
+from catalog.protection.review import require_second_person, reviewed_action
+from catalog.protection.rules import (
+    authorize_escape,
+    describe_escape,
+    review_permission,
+    rule_source,
+)
+from catalog.protection.switch import apply_required_protection
 from catalog.validation import apply_changes, in_words
 
 
-@transaction.atomic(durable=True)
+@reviewed_action
 def change_project(
     project: Project,
     *,
@@ -22,16 +31,48 @@ def change_project(
     """Change what is given; None leaves a field as it is. Without a difference nothing is recorded.
 
     Raises:
-        NotPermitted: without ``manage_project`` there.
+        NotPermitted: without ``manage_project`` there, or without permission over a rule that the new risk
+            tier escapes.
         InvalidInput: a field does not fit.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     project = locked(project)
     require(Permission.MANAGE_PROJECT, by, project)
     changed = apply_changes(
         project, {"name": name, "description": description, "risk_tier": risk_tier}
     )
+    if "risk_tier" in changed:
+        _review_risk_tier(project, changed, by)
     if changed:
         project.save(update_fields=changed)
         what = in_words(changed)
         record(CatalogEvent.PROJECT_CHANGED, subject=project, by=by, what=what, changed=changed)
     return project
+
+
+def _review_risk_tier(project: Project, changed: dict[str, list[Any]], by: User) -> None:
+    """Compare each environment's rules under the saved risk tier and under the new one."""
+    old, new = changed["risk_tier"]
+    lowered = RiskTier.values.index(new) < RiskTier.values.index(old)
+    escaped, affected, to_protect = [], [], []
+    for environment in Project.objects.get(pk=project.pk).environments.all():
+        rules_before = rule_source().find_rules(environment)
+        environment.project = project
+        rules = rule_source().find_rules(environment)
+        lost = authorize_escape(rules_before, rules, by=by)
+        escaped += lost
+        if environment.protected and (lowered or lost):
+            affected.append(environment)
+        if any(rule.requires_protection for rule in rules):
+            to_protect.append(environment)
+    if affected or any(rule.is_baseline for rule in escaped):
+        require_second_person(
+            summary=f"Change the risk tier of {project.slug}",
+            before={name: values[0] for name, values in changed.items()},
+            after={name: values[1] for name, values in changed.items()} | describe_escape(escaped),
+            permission=review_permission(escaped),
+            project=project,
+            environments=affected,
+        )
+    apply_required_protection(to_protect, by=by)
+    nudge(REEVALUATE_PROJECT, project.pk)

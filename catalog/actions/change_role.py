@@ -2,8 +2,6 @@
 
 from collections.abc import Iterable
 
-from django.db import transaction
-
 from audit.record import record
 from catalog.audit_events import CatalogEvent
 from catalog.errors import Conflict, NotPermitted
@@ -11,12 +9,14 @@ from catalog.grants import sync_grants
 from catalog.locking import locked, locked_projects
 from catalog.models import Role, User
 from catalog.permissions import PortalPermission, administers, require_portal
+from catalog.protection.access import review_role_permissions
+from catalog.protection.review import reviewed_action
 from catalog.reach import holders_of, projects_with_role
 from catalog.validation import apply_changes
 from catalog.verbs import check_verbs
 
 
-@transaction.atomic(durable=True)
+@reviewed_action
 def change_role(
     role: Role,
     *,
@@ -31,6 +31,7 @@ def change_role(
         NotPermitted: without the portal permission ``manage_people``, or for a role one has.
         Conflict: the role is built in.
         InvalidInput: a field does not fit, or there is no such verb.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     role = locked(role)
     require_portal(PortalPermission.MANAGE_PEOPLE, by)
@@ -46,6 +47,7 @@ def change_role(
         role.permissions = check_verbs(permissions)
     if role.permissions == before and not changed:
         return role
+    review_role_permissions(role, before, holders_of(role))
     role.save()
     if role.permissions != before:
         changed["permissions"] = [before, role.permissions]

@@ -12,12 +12,20 @@ from catalog.locking import locked
 from catalog.models import Environment, Project, User
 from catalog.path import check_position
 from catalog.permissions import Permission, check_in_use, require
+from catalog.protection.rules import rule_source
+from catalog.protection.switch import apply_required_protection
 from catalog.validation import check_fields
 
 
 @transaction.atomic(durable=True)
 def create_environment(
-    project: Project, *, name: str, tier: str, position: int | None = None, by: User
+    project: Project,
+    *,
+    name: str,
+    tier: str,
+    position: int | None = None,
+    protected: bool = False,
+    by: User,
 ) -> Environment:
     """Add an environment; without a position it comes last. Memberships without limits hold there too.
 
@@ -50,4 +58,6 @@ def create_environment(
         tier=environment.tier,
         position=environment.position,
     )
+    if protected or any(rule.requires_protection for rule in rule_source().find_rules(environment)):
+        apply_required_protection([environment], by=by)
     return environment

@@ -3,10 +3,10 @@
 from collections.abc import Collection
 from datetime import datetime
 
-from django.db import transaction
 from django.utils import timezone
 
 from audit.record import record
+from audit.times import in_utc
 from catalog.actions.expire_memberships import end_expired
 from catalog.audit_events import CatalogEvent
 from catalog.errors import AlreadyExists, InvalidInput, NotPermitted
@@ -15,6 +15,8 @@ from catalog.locking import locked
 from catalog.members import describe, private_name
 from catalog.models import Environment, Membership, Project, Role, Team, User
 from catalog.permissions import Permission, administers, require
+from catalog.protection.access import review_role_grant
+from catalog.protection.review import reviewed_action
 from catalog.validation import refusing_duplicates
 
 MANAGING = frozenset(
@@ -27,7 +29,7 @@ MANAGING = frozenset(
 )
 
 
-@transaction.atomic(durable=True)
+@reviewed_action
 def give_membership(
     project: Project,
     *,
@@ -45,6 +47,7 @@ def give_membership(
         InvalidInput: neither or both of ``user`` and ``team``, an account that may not have the role, an
             environment of another project, or an end that is not in the future.
         AlreadyExists: they have the role there already.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     # Locked in this order everywhere: whoever changes the team or the role meanwhile waits for us.
     user = locked(user) if user else None
@@ -58,6 +61,7 @@ def give_membership(
     _check_limits(project, role, environments, expires_at)
     membership = _insert(project, role, user, team, expires_at, by)
     membership.environments.set(environments)
+    _review(membership)
     sync_grants(project)
     record(
         CatalogEvent.MEMBERSHIP_GIVEN,
@@ -68,6 +72,21 @@ def give_membership(
         **describe(membership),
     )
     return membership
+
+
+def _review(membership: Membership) -> None:
+    user, team = membership.user, membership.team
+    grantees = [user] if user else list(User.objects.filter(teams=team).order_by("pk"))
+    review_role_grant(
+        membership,
+        summary=f"Grant the role {membership.role.slug} in {membership.project.slug}",
+        details={
+            "team": team.slug if team else None,
+            "users": ", ".join(grantee.username for grantee in grantees),
+            "expires": in_utc(membership.expires_at) or "never",
+        },
+        grantees=grantees,
+    )
 
 
 def _insert(

@@ -1,7 +1,5 @@
 """Somebody comes back."""
 
-from django.db import transaction
-
 from audit.personal import name_of
 from audit.record import record
 from catalog.audit_events import CatalogEvent
@@ -10,21 +8,25 @@ from catalog.grants import sync_grants
 from catalog.locking import locked, locked_projects
 from catalog.models import User
 from catalog.permissions import PortalPermission, require_portal
+from catalog.protection.access import review_reactivation
+from catalog.protection.review import reviewed_action
 from catalog.reach import projects_of
 
 
-@transaction.atomic(durable=True)
+@reviewed_action
 def reactivate_person(person: User, *, by: User) -> User:
     """Let the account act again, with the memberships that are still in force; tokens stay revoked.
 
     Raises:
         NotPermitted: without the portal permission ``manage_people``.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     person = locked(person)
     require_portal(PortalPermission.MANAGE_PEOPLE, by)
     require_authority_over(person, by)
     if person.is_active:
         return person
+    review_reactivation(person)
     person.is_active = True
     person.save(update_fields=["is_active"])
     sync_grants(*locked_projects(projects_of(person)))

@@ -1,7 +1,5 @@
 """A name that was noted for the wrong person."""
 
-from django.db import transaction
-
 from audit.personal import about, name_of
 from audit.record import record
 from catalog.audit_events import CatalogEvent
@@ -10,16 +8,19 @@ from catalog.errors import Conflict
 from catalog.locking import locked
 from catalog.models import Identity, IdentityKind, User, UserKind
 from catalog.permissions import PortalPermission, require_portal
+from catalog.protection.access import review_identity_removal
+from catalog.protection.review import reviewed_action
 from catalog.reach import reevaluate_projects_of
 
 
-@transaction.atomic(durable=True)
+@reviewed_action
 def remove_identity(identity: Identity, *, by: User) -> None:
     """Remove an identity. Nobody removes their own: it may be what keeps them from signing.
 
     Raises:
         NotPermitted: without the portal permission ``manage_people``, or for the own account.
         Conflict: it is the account's present e-mail address.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     person = locked(identity.user)
     identity = locked(identity)
@@ -31,6 +32,7 @@ def remove_identity(identity: Identity, *, by: User) -> None:
     if is_address and identity.value.casefold() == person.email.casefold():
         raise Conflict("This is the account's e-mail address; change that first.")
     kind, value = identity.kind, identity.value
+    review_identity_removal(person, value)
     identity.delete()
     record(
         CatalogEvent.IDENTITY_REMOVED,

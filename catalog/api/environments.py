@@ -30,6 +30,9 @@ class EnvironmentSerializer(serializers.Serializer[Any]):
     )
     tier = serializers.ChoiceField(Tier.choices)
     position = serializers.IntegerField()
+    protected = serializers.BooleanField(
+        help_text="Changes that could weaken this environment need approval from a second person."
+    )
     created_at = serializers.DateTimeField()
     retired_at = serializers.DateTimeField(
         allow_null=True, help_text="Since when nothing is put there any more."
@@ -42,6 +45,7 @@ class NewEnvironmentSerializer(StrictSerializer):
     name = Text(max_length=63)
     tier = Choice(Tier.choices)
     position = Whole(min_value=0, max_value=LAST_POSITION, required=False)
+    protected = serializers.BooleanField(required=False)
 
 
 class EnvironmentFilter(filters.FilterSet):

@@ -66,6 +66,26 @@ class NewEnvironmentForm(forms.Form):
         max_value=999,
         help_text="Its place on the promotion path; without a number it comes last.",
     )
+    protected = forms.TypedChoiceField(
+        label="Protection",
+        choices=[("", "On if the tier is production"), ("on", "On"), ("off", "Off")],
+        coerce=lambda value: value == "on",
+        empty_value=None,
+        required=False,
+        help_text="A second person must approve changes that could weaken a protected environment, including "
+        "its first policy and target. To set it up alone, choose Off and turn protection on afterwards.",
+    )
+
+    def clean_protected(self) -> bool:
+        """Protect production environments by default."""
+        chosen: bool | None = self.cleaned_data["protected"]
+        return self.cleaned_data.get("tier") == Tier.PRODUCTION if chosen is None else chosen
+
+
+class ProtectionForm(forms.Form):
+    """The requested state of the protection switch."""
+
+    protected = forms.BooleanField(required=False)
 
 
 class EnvironmentForm(forms.Form):

@@ -160,6 +160,14 @@ class EnvironmentQuerySet(models.QuerySet["Environment"]):
         """Return those that were not retired."""
         return self.filter(retired_at=None)
 
+    def protected(self) -> "EnvironmentQuerySet":
+        """Return the protected environments, including retired ones, which can be reinstated."""
+        return self.filter(protected=True)
+
+    def unprotected_production(self) -> "EnvironmentQuerySet":
+        """Return the production environments in use that one person can reconfigure."""
+        return self.in_use().filter(tier=Tier.PRODUCTION, protected=False)
+
 
 class Environment(models.Model):
     """A place a release can be put."""

@@ -15,6 +15,7 @@ from django.views import View
 from audit.errors import NotRecordable
 from catalog.errors import DomainError, NotFound, NotPermitted, WrongMoment
 from catalog.models import User
+from catalog.protection.errors import ApprovalRequired
 from catalog.views.refusals import REFUSALS, status_of, write_into
 
 
@@ -101,6 +102,9 @@ class PageAction(Page):
             return self.show(HTTPStatus.UNPROCESSABLE_ENTITY, **{self.form_name: form})
         try:
             done = self.act(form.cleaned_data if form is not None else {})
+        except ApprovalRequired as proposal:
+            messages.info(request, proposal.sentence)
+            return redirect(proposal.config_change)
         except REFUSALS as error:
             return self.refused(error, form)
         if isinstance(done, HttpResponse):

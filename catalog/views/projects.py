@@ -1,5 +1,6 @@
 """Projects: which there are, and the settings of each. What runs where is on the portal's page of one."""
 
+from http import HTTPStatus
 from typing import Any
 
 import orjson
@@ -19,6 +20,7 @@ from catalog.forms.projects import (
     NewEnvironmentForm,
     NewProjectForm,
     ProjectForm,
+    ProtectionForm,
     RenameForm,
 )
 from catalog.models import Environment, Project
@@ -36,7 +38,7 @@ from catalog.project_permissions import (
     permissions_of,
 )
 from catalog.seen import project_with_permissions
-from catalog.views.page import FormPage, Page
+from catalog.views.page import FormPage, Page, PageAction
 from catalog.views.paging import slice_of
 
 Crumbs = list[tuple[str, str]]
@@ -274,6 +276,27 @@ class EnvironmentSettings(FormPage, EnvironmentPart):
         """Change it."""
         change_environment(self.environment, **fields, by=self.caller)
         return "The environment is saved."
+
+    def back(self) -> str:
+        """Return the environment's page."""
+        return self.environment_url
+
+
+class SetProtection(PageAction, EnvironmentPart):
+    """``/projects/<slug>/environments/<name>/protection/``."""
+
+    form_class = ProtectionForm
+
+    def act(self, fields: dict[str, Any]) -> str:
+        """Turn protection on, or propose to turn it off."""
+        environment = change_environment(self.environment, **fields, by=self.caller)
+        return f"{environment} is {'protected' if environment.protected else 'not protected'}."
+
+    def show(self, status: int = HTTPStatus.OK, **instead: Any) -> HttpResponse:
+        """Show an error on the settings page."""
+        settings_page = EnvironmentSettings()
+        settings_page.setup(self.request, **self.kwargs)
+        return settings_page.show(status, form=settings_page.form())
 
     def back(self) -> str:
         """Return the environment's page."""

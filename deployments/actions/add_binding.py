@@ -4,11 +4,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from django.db import transaction
-
 from audit.record import record
 from catalog.models import Artifact, Environment, User
 from catalog.permissions import Permission, require
+from catalog.protection.review import reviewed_action
 from catalog.validation import check_fields, refusing_duplicates
 from deployments.audit_events import DeploymentEvent
 from deployments.clients.cluster import WorkloadKind
@@ -16,6 +15,7 @@ from deployments.clients.serving import ServingMode
 from deployments.errors import TargetRefused
 from deployments.executors.kubernetes.workloads import WORKLOADS, BoundWorkload
 from deployments.models import Target, WorkloadBinding
+from deployments.protection.targets import describe_binding, describe_target, review_target_change
 from deployments.queue import nudge_reevaluation_of
 from deployments.target_lock import lock_target, refuse_while_carried_out
 
@@ -37,7 +37,7 @@ class BindingSpec:
     canary_hold_seconds: int = 60
 
 
-@transaction.atomic(durable=True)
+@reviewed_action
 def add_binding(
     environment: Environment, artifact: Artifact, spec: BindingSpec, *, by: User
 ) -> WorkloadBinding:
@@ -48,6 +48,7 @@ def add_binding(
         BeingCarriedOut: a deployment to the environment is unfinished.
         TargetRefused, InvalidInput: a field does not fit.
         AlreadyExists: the container runs, or the service serves, another artifact already.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     target = lock_target(environment)
     require(Permission.MANAGE_PROJECT, by, target.environment.project)
@@ -61,6 +62,13 @@ def add_binding(
     taken = f"{binding.place} is bound to an artifact already; remove that first."
     with refusing_duplicates("container" if binding.container else "workload", taken):
         binding.save(force_insert=True)
+    review_target_change(
+        target,
+        summary=f"Bind {artifact.name} to {binding.place} in {target.environment}",
+        before=describe_target(target),
+        after=describe_target(target) | describe_binding(binding),
+        by=by,
+    )
     target.revision += 1
     target.save(update_fields=["revision"])
     record(

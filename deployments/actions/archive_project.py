@@ -1,6 +1,5 @@
 """Nothing new comes in a project any more: no versions, no changes, no looking at clusters and registries."""
 
-from django.db import transaction
 from django.utils import timezone
 
 from audit.record import record
@@ -10,11 +9,12 @@ from catalog.grants import sync_grants
 from catalog.locking import locked
 from catalog.models import Project, User
 from catalog.permissions import Permission, require
+from catalog.protection.review import require_second_person, reviewed_action
 from catalog.validation import check_reason
 from deployments.closing import forget_findings, refuse_under_way
 
 
-@transaction.atomic(durable=True)
+@reviewed_action
 def archive_project(project: Project, *, reason: str, by: User) -> Project:
     """Archive it and retire its environments. Whoever saw it goes on seeing it.
 
@@ -22,6 +22,7 @@ def archive_project(project: Project, *, reason: str, by: User) -> Project:
         NotPermitted: without ``manage_project``.
         InvalidInput: there is no reason.
         WrongMoment: it is archived already, or something is under way there.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     project = locked(project)
     environments = list(project.environments.in_use().select_for_update(no_key=True).order_by("pk"))
@@ -30,6 +31,15 @@ def archive_project(project: Project, *, reason: str, by: User) -> Project:
     if project.archived_at is not None:
         raise WrongMoment(f"{project} is archived already.")
     refuse_under_way(environments, project)
+    if affected := [environment for environment in environments if environment.protected]:
+        require_second_person(
+            summary=f"Archive {project.slug} and stop monitoring its environments",
+            before={"state": "in use"},
+            after={"state": "archived", "reason": why},
+            permission=Permission.MANAGE_PROJECT,
+            project=project,
+            environments=affected,
+        )
     project.archived_at = timezone.now()
     project.save(update_fields=["archived_at"])
     # By the same moment they are found again when the project is brought back.

@@ -1,18 +1,18 @@
 """A container is no longer ours to change."""
 
-from django.db import transaction
-
 from audit.record import record
 from catalog.errors import NotFound
 from catalog.models import Environment, User
 from catalog.permissions import Permission, require
+from catalog.protection.review import reviewed_action
 from deployments.audit_events import DeploymentEvent
 from deployments.models import Target
+from deployments.protection.targets import describe_binding, describe_target, review_target_change
 from deployments.queue import nudge_reevaluation_of
 from deployments.target_lock import lock_target, refuse_while_carried_out
 
 
-@transaction.atomic(durable=True)
+@reviewed_action
 def remove_binding(environment: Environment, binding_id: int, *, by: User) -> Target:
     """Unbind; what the container runs now, it runs on.
 
@@ -20,6 +20,7 @@ def remove_binding(environment: Environment, binding_id: int, *, by: User) -> Ta
         NotPermitted: without ``manage_project``.
         BeingCarriedOut: a deployment to the environment is unfinished.
         NotFound: the environment's target has no such binding.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     target = lock_target(environment)
     require(Permission.MANAGE_PROJECT, by, target.environment.project)
@@ -28,6 +29,14 @@ def remove_binding(environment: Environment, binding_id: int, *, by: User) -> Ta
     if binding is None:
         raise NotFound("The target has no such binding.")
     binding.delete()
+    review_target_change(
+        target,
+        summary=f"Unbind {binding.artifact.name} from {binding.place} in {target.environment}",
+        before=describe_target(target) | describe_binding(binding),
+        after=describe_target(target),
+        by=by,
+        extends_reach=False,
+    )
     target.revision += 1
     target.save(update_fields=["revision"])
     record(

@@ -1,6 +1,5 @@
 """Another name for an environment, which goes on answering to the old one (docs/adr/0036)."""
 
-from django.db import transaction
 from django.db.models import Q, QuerySet
 
 from audit.record import record
@@ -10,15 +9,18 @@ from catalog.errors import InvalidInput
 from catalog.locking import locked
 from catalog.models import Environment, Membership, User
 from catalog.permissions import Permission, require
+from catalog.protection.review import require_second_person, reviewed_action
+from catalog.protection.rules import authorize_escape, describe_escape, review_permission
 from catalog.validation import apply_changes, in_words
 from deployments.closing import refuse_under_way
 from models_registry.models import Finding
 from releases.gates.references import reads_environment_name
 from releases.models import ChangeRequest, Period, PeriodKind
 from releases.policy_document import Policy
+from releases.protection.rules import find_prerequisite_rules
 
 
-@transaction.atomic(durable=True)
+@reviewed_action
 def rename_environment(environment: Environment, *, name: str, by: User) -> Environment:
     """Rename it.
 
@@ -27,11 +29,12 @@ def rename_environment(environment: Environment, *, name: str, by: User) -> Envi
         InvalidInput: the name does not fit, or other rules would hold under it.
         AlreadyExists: another environment of the project has the name, or had it.
         WrongMoment: something is under way there: its signatures are for the old name.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     project = locked(environment.project)
     environment = locked(environment)
     require(Permission.MANAGE_PROJECT, by, project)
-    before = environment.name
+    before, names_before = environment.name, environment.names
     changed = apply_changes(environment, {"name": name})
     if not changed:
         return environment
@@ -41,6 +44,7 @@ def rename_environment(environment: Environment, *, name: str, by: User) -> Envi
     if before not in environment.former_names and _is_known_by(environment, before):
         environment.former_names.append(before)
     environment.save(update_fields=["name", "former_names"])
+    _review(environment, before, set(names_before) ^ set(environment.names), by)
     record(
         CatalogEvent.ENVIRONMENT_CHANGED,
         subject=environment,
@@ -51,6 +55,25 @@ def rename_environment(environment: Environment, *, name: str, by: User) -> Envi
         path=list(project.environments.order_by("position").values_list("name", flat=True)),
     )
     return environment
+
+
+def _review(environment: Environment, old_name: str, moved_names: set[str], by: User) -> None:
+    """Gaining or releasing a name changes which environment another one's policy requires first."""
+    escaped, affected = [], []
+    for other in environment.project.environments.all():
+        rules = authorize_escape(find_prerequisite_rules(other, moved_names), [], by=by)
+        escaped += rules
+        if other.protected and (rules or other == environment):
+            affected.append(other)
+    if affected or any(rule.is_baseline for rule in escaped):
+        require_second_person(
+            summary=f"Rename {old_name} to {environment.name}",
+            before={"name": old_name},
+            after={"name": environment.name, **describe_escape(escaped)},
+            permission=review_permission(escaped),
+            project=environment.project,
+            environments=affected,
+        )
 
 
 def _refuse_other_rules(environment: Environment) -> None:

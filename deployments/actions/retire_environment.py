@@ -1,6 +1,5 @@
 """Nothing is put in an environment any more; its name and its history stay."""
 
-from django.db import transaction
 from django.utils import timezone
 
 from audit.record import record
@@ -10,11 +9,12 @@ from catalog.grants import sync_grants
 from catalog.locking import locked
 from catalog.models import Environment, User
 from catalog.permissions import Permission, require
+from catalog.protection.review import require_second_person, reviewed_action
 from catalog.validation import check_reason
 from deployments.closing import forget_findings, refuse_under_way
 
 
-@transaction.atomic(durable=True)
+@reviewed_action
 def retire_environment(environment: Environment, *, reason: str, by: User) -> Environment:
     """Retire it. What runs there runs on, and is no longer looked at.
 
@@ -22,6 +22,7 @@ def retire_environment(environment: Environment, *, reason: str, by: User) -> En
         NotPermitted: without ``manage_project``.
         InvalidInput: there is no reason.
         WrongMoment: it is retired already, or something is under way there.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     project = locked(environment.project)
     environment = locked(environment)  # whoever asks for a change there locks this row as well
@@ -30,6 +31,15 @@ def retire_environment(environment: Environment, *, reason: str, by: User) -> En
     if environment.retired_at is not None:
         raise WrongMoment(f"{environment} is retired already.")
     refuse_under_way([environment])
+    if environment.protected:
+        require_second_person(
+            summary=f"Retire {environment} and stop monitoring it",
+            before={"state": "in use"},
+            after={"state": "retired", "reason": why},
+            permission=Permission.MANAGE_PROJECT,
+            project=project,
+            environments=[environment],
+        )
     environment.retired_at = timezone.now()
     environment.save(update_fields=["retired_at"])
     sync_grants(project)

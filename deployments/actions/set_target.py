@@ -1,19 +1,20 @@
 """How an environment is reached, from now on."""
 
+from dataclasses import dataclass
 from typing import Any
-
-from django.db import transaction
 
 from audit.record import record
 from catalog.locking import locked
 from catalog.models import Environment, User
 from catalog.permissions import Permission, require
+from catalog.protection.review import reviewed_action
 from catalog.validation import complaints_of, refuse
 from deployments.audit_events import DeploymentEvent
 from deployments.errors import TargetRefused
 from deployments.executors.port import Executor
 from deployments.executors.registry import known_executors, target_fields
 from deployments.models import Target
+from deployments.protection.targets import describe_target, review_target_change
 from deployments.queue import nudge_reevaluation_of
 from deployments.secrets import bind_target_secrets
 from deployments.target_lock import refuse_while_carried_out
@@ -23,8 +24,13 @@ SHORTEST = 10
 """Seconds."""
 
 
+@dataclass(init=False)
 class TargetSpec:
     """What the target is to be: the executor's kind, the time limit, and the fields that the executor has."""
+
+    executor: str
+    timeout_seconds: int | None
+    fields: dict[str, Any]
 
     def __init__(self, *, executor: str, timeout_seconds: int | None = None, **fields: Any) -> None:
         unknown = set(fields) - set(target_fields())
@@ -35,7 +41,7 @@ class TargetSpec:
         self.fields = fields
 
 
-@transaction.atomic(durable=True)
+@reviewed_action
 def set_target(environment: Environment, spec: TargetSpec, *, by: User) -> Target:
     """Set or replace the target; its bindings stay. Approvals of open change requests are void then.
 
@@ -43,18 +49,24 @@ def set_target(environment: Environment, spec: TargetSpec, *, by: User) -> Targe
         NotPermitted: without ``manage_project``.
         BeingCarriedOut: a deployment to the environment is unfinished.
         TargetRefused, InvalidInput: a field does not fit, or belongs to another project.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     environment = locked(environment)
     require(Permission.MANAGE_PROJECT, by, environment.project)
     refuse_while_carried_out(environment)
     executor = _chosen(spec.executor)
     target = Target.objects.filter(environment=environment).first()
-    target = target or Target(environment=environment, revision=0)
+    before = describe_target(target)
+    target = target or Target(revision=0)
+    target.environment = environment
     _fill(target, executor, spec)
     _check(target, executor)
     bind_target_secrets(target, by=by)
     target.revision += 1
     target.save()
+    if (after := describe_target(target)) != before:
+        summary = f"Change the deployment target of {environment}"
+        review_target_change(target, summary=summary, before=before, after=after, by=by)
     record(
         DeploymentEvent.TARGET_SET,
         subject=target,

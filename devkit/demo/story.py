@@ -10,7 +10,8 @@ from django.utils import timezone
 from assurance.destinations.actions.create import create_destination
 from audit.privacy.models import ErasureBasis
 from audit.streaming.wanted import Wanted
-from catalog.models import ArtifactVersion, User, the_portal
+from catalog.actions.protect_production import protect_production
+from catalog.models import ArtifactVersion, Project, User, the_portal
 from deployments.actions.create_cluster import create_cluster
 from deployments.models import Cluster
 from devkit.demo import data, reports, retrained, trained
@@ -74,6 +75,7 @@ class Story:
         yield "a better credit model", timedelta(days=3), self.better_model
         yield "access is to be reviewed again", timedelta(days=2), self.access_due
         yield "somebody asks to be erased", timedelta(days=1), self.to_be_erased
+        yield "production is protected", timedelta(hours=22), self.protect
         yield "what waits for people", timedelta(hours=20), self.waiting
         yield "what is blocked", timedelta(hours=3), self.blocked
         yield "what is planned", timedelta(hours=1), self.planned
@@ -87,6 +89,11 @@ class Story:
         deploy(request)
         self.clock.pass_by(hours=2)
         return request
+
+    def protect(self) -> None:
+        """Turn protection on, now that policies, targets and members are set up."""
+        for project in Project.objects.all():
+            protect_production(project, by=self.admin)
 
     def found(self) -> None:
         """Everything that is there before the first release."""

@@ -54,6 +54,47 @@ REFUSALS_OF_WRITES: Final[dict[HTTPStatus, str]] = {
 }
 REFUSAL_OF_KEYS: Final = "The idempotency key was used for another call or another body."
 
+REVIEWED_OPERATIONS: Final = frozenset(
+    {
+        "absences_name_deputy",
+        "baseline_policies_activate",
+        "baseline_policies_remove",
+        "bindings_add",
+        "bindings_remove",
+        "environment_policy_activate",
+        "environments_change",
+        "environments_rename",
+        "environments_retire",
+        "evidence_kinds_save",
+        "members_create",
+        "model_alias_choose",
+        "people_add_identity",
+        "people_change",
+        "people_reactivate",
+        "people_remove_identity",
+        "projects_archive",
+        "projects_change",
+        "roles_change",
+        "service_accounts_add_identity",
+        "targets_set",
+        "teams_add_member",
+        "trusted_signers_add",
+    }
+)
+"""Writes that can be saved as a configuration change for a second person to approve."""
+PROPOSED: Final = {
+    "description": "The change needs approval from a second person. Nothing has changed yet.",
+    "content": {
+        "application/json": {
+            "schema": {
+                "type": "object",
+                "required": ["config_change", "detail"],
+                "properties": {"config_change": {"type": "integer"}, "detail": {"type": "string"}},
+            }
+        }
+    },
+}
+
 
 class BearerToken(OpenApiAuthenticationExtension):  # type: ignore[no-untyped-call]  # untyped outside
     """``Authorization: Bearer gh_…``."""
@@ -76,6 +117,8 @@ def complete(result: dict[str, Any], **_of_the_hook: object) -> dict[str, Any]:
     for method, operation in _operations(result):
         if method == "post":
             operation.setdefault("parameters", []).append(IDEMPOTENCY_KEY)
+        if operation["operationId"] in REVIEWED_OPERATIONS:
+            operation["responses"]["202"] = PROPOSED
         for status in _refusals(method):
             shared = {"$ref": f"#/components/responses/{status.name}"}
             operation["responses"].setdefault(str(int(status)), shared)

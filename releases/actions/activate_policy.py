@@ -1,12 +1,12 @@
 """Put a published policy version in force in an environment."""
 
-from django.db import transaction
 from django.db.models import Q
 from django.utils import timezone
 
 from audit.record import record
 from catalog.models import Environment, User
 from catalog.permissions import Permission, require
+from catalog.protection.review import require_second_person, reviewed_action
 from releases.audit_events import ReleaseEvent
 from releases.errors import PolicyRefused
 from releases.gates.references import reads_environment_name
@@ -14,9 +14,10 @@ from releases.gates.tokens import tokens_of
 from releases.marking import mark_for_evaluation
 from releases.models import PolicyActivation, PolicyVersion
 from releases.policy_document import Policy
+from releases.protection.policy_strength import is_at_least_as_strict
 
 
-@transaction.atomic(durable=True)
+@reviewed_action
 def activate_policy(
     environment: Environment, policy_version: PolicyVersion, *, by: User
 ) -> PolicyActivation:
@@ -25,6 +26,7 @@ def activate_policy(
     Raises:
         NotPermitted: ``by`` may not choose the policy of this environment.
         PolicyRefused: the version is a draft, or would let nothing new come there.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     locked = (
         Environment.objects.select_for_update(of=("self",), no_key=True)
@@ -45,6 +47,8 @@ def activate_policy(
     present = locked.policy_activations.filter(ended_at=None).first()
     if present is not None and present.policy_version_id == policy_version.pk:
         return present
+    if locked.protected:
+        _review(locked, present.policy_version if present else None, policy_version)
     now = timezone.now()
     locked.policy_activations.filter(ended_at=None).update(ended_at=now)
     activation = PolicyActivation.objects.create(
@@ -60,6 +64,19 @@ def activate_policy(
     )
     mark_for_evaluation(Q(environment=locked))
     return activation
+
+
+def _review(environment: Environment, old: PolicyVersion | None, new: PolicyVersion) -> None:
+    """A first policy also needs a review: until then, every change request is blocked."""
+    if old is None or not is_at_least_as_strict(new.document, old.document):
+        require_second_person(
+            summary=f"Activate the policy {new} in {environment}",
+            before={"policy": str(old), **old.document} if old else {},
+            after={"policy": str(new), **new.document},
+            permission=Permission.ACTIVATE_POLICY,
+            project=environment.project,
+            environments=[environment],
+        )
 
 
 def _refuse_former_names(policy: Policy, environment: Environment) -> None:

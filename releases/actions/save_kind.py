@@ -5,12 +5,12 @@ from io import BytesIO
 from typing import Any, Final
 
 from django.conf import settings
-from django.db import transaction
 
 from audit.record import record
 from catalog.errors import InvalidInput
 from catalog.models import User
 from catalog.permissions import PortalPermission, require_portal
+from catalog.protection.review import reviewed_action
 from releases.audit_events import ReleaseEvent
 from releases.canonical import NotCanonical, digest_of
 from releases.models import CustomKind
@@ -18,22 +18,25 @@ from releases.parsers.custom import Custom, NoDefinition
 from releases.parsers.errors import EvidenceRejected
 from releases.parsers.known import parser_paths
 from releases.parsers.port import Parsed
+from releases.protection.evidence_kinds import review_evidence_kind
 
 MOST_EXAMPLES: Final = 5
 
 
-@transaction.atomic(durable=True)
+@reviewed_action
 def save_kind(definition: Any, *, examples: Sequence[str], by: User) -> CustomKind:
     """Save the next version of a kind. Reports that are there keep what was read from them.
 
     Raises:
         NotPermitted: ``by`` may not edit policies.
         InvalidInput: the definition is none, or an example is no report of that kind.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     require_portal(PortalPermission.EDIT_POLICIES, by)
     tried = try_kind(definition, examples)
     name = str(definition["name"])
     newest = CustomKind.objects.select_for_update().filter(name=name).order_by("-version").first()
+    review_evidence_kind(name, newest.definition if newest else {}, definition)
     made = CustomKind.objects.create(
         name=name,
         version=newest.version + 1 if newest else 1,

@@ -3,13 +3,12 @@
 import hashlib
 from typing import Any, Final
 
-from django.db import transaction
-
 from audit.record import record
 from catalog.errors import InvalidInput
 from catalog.locking import locked
 from catalog.models import Project, User
 from catalog.permissions import Permission, require
+from catalog.protection.review import require_second_person, reviewed_action
 from catalog.validation import check_fields, refusing_duplicates
 from releases.audit_events import ReleaseEvent
 from releases.models import TrustedSigner
@@ -17,9 +16,10 @@ from releases.signatures.dsse import key_in
 from releases.signatures.errors import NotVerified
 
 _PARTS_OF_A_ROOT: Final = ("certificateAuthorities",)
+_REVIEWED_FIELDS: Final = ("name", "public_key", "issuer", "identity", "repository", "trusted_root")
 
 
-@transaction.atomic(durable=True)
+@reviewed_action
 def trust_signer(
     project: Project,
     *,
@@ -43,6 +43,7 @@ def trust_signer(
         NotPermitted: without ``manage_project`` there.
         InvalidInput: it is neither a key nor an identity, or both, or not whole.
         AlreadyExists: the project trusts somebody of that name.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     project = locked(project)
     require(Permission.MANAGE_PROJECT, by, project)
@@ -60,6 +61,15 @@ def trust_signer(
     _check(signer)
     with refusing_duplicates("name", f"The project trusts a signer called {signer.name} already."):
         signer.save(force_insert=True)
+    if affected := project.environments.protected():
+        require_second_person(
+            summary=f"Trust a new signer in {project.slug}",
+            before={},
+            after={field: getattr(signer, field) or None for field in _REVIEWED_FIELDS},
+            permission=Permission.MANAGE_PROJECT,
+            project=project,
+            environments=affected,
+        )
     record(
         ReleaseEvent.SIGNER_TRUSTED,
         subject=signer,

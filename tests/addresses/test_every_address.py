@@ -23,7 +23,7 @@ PKS = {
     "freezes": "freeze", "change-windows": "window",
     "calendar": "freeze",
     "bars": "bar", "waivers": "waiver", "absences": "absence", "trusts": "trust",
-    "findings": "found",
+    "findings": "found", "config-changes": "config_change",
     "trusted-signers": "signer", "repositories": "repository",
 }  # fmt: skip
 NOWHERE = {

@@ -16,6 +16,7 @@ from audit.record import record
 from audit.streaming.wanted import Wanted
 from catalog.actions.add_identity import add_identity
 from catalog.actions.announce_absence import announce_absence
+from catalog.actions.change_environment import change_environment
 from catalog.actions.create_role import create_role
 from catalog.actions.create_team import create_team
 from catalog.models import ApiToken, Identity, Membership, the_portal
@@ -38,6 +39,7 @@ from releases.actions.trust_signer import trust_signer
 from releases.actions.waive import waive
 from releases.models import Evidence
 from tests import factories
+from tests.catalog.protection.helpers import proposed
 from tests.models_registry.lab import model_of
 from tests.support.api_world import ApiWorld
 from tests.support.issuer import Signer
@@ -111,7 +113,15 @@ def furnish(world: ApiWorld) -> dict[str, object]:
         "event": event.pk,
         "uid": event.uid,
         "stream": event.stream,
+        "config_change": _config_change(world.project).pk,
     }
+
+
+def _config_change(project):
+    """A pending proposal to turn off the protection of production."""
+    production, oskar = project.environments.get(name="production"), factories.person("oskar")
+    change_environment(production, protected=True, by=oskar)
+    return proposed(lambda: change_environment(production, protected=False, by=oskar))
 
 
 def _absence():

@@ -1,0 +1,20 @@
+"""Protect a project's production environments when its setup is finished."""
+
+from django.db import transaction
+
+from catalog.locking import locked
+from catalog.models import Environment, Project, User
+from catalog.permissions import Permission, require
+from catalog.protection.switch import apply_required_protection
+
+
+@transaction.atomic(durable=True)
+def protect_production(project: Project, *, by: User) -> list[Environment]:
+    """Turn protection on for every production environment; return those that were unprotected.
+
+    Raises:
+        NotPermitted: without ``manage_project``.
+    """
+    project = locked(project)
+    require(Permission.MANAGE_PROJECT, by, project)
+    return apply_required_protection(project.environments.unprotected_production(), by=by)

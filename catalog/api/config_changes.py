@@ -1,0 +1,138 @@
+"""Configuration changes that need a second person."""
+
+from typing import Any
+
+from django_filters import rest_framework as filters
+from rest_framework import serializers
+from rest_framework.request import Request
+from rest_framework.response import Response
+
+from catalog.actions.decide_config_change import (
+    MAX_COMMENT_LENGTH,
+    approve_config_change,
+    reject_config_change,
+)
+from catalog.api.describe import call
+from catalog.api.endpoint import Endpoint, one
+from catalog.api.strict import StrictSerializer, Text
+from catalog.models import ConfigChange, ConfigChangeState, TokenScope
+
+
+class ConfigDiffSerializer(serializers.Serializer[Any]):
+    """One changed field. Null means that the field is absent."""
+
+    field = serializers.CharField()
+    before = serializers.CharField(allow_null=True)
+    after = serializers.CharField(allow_null=True)
+
+
+class AffectedEnvironmentSerializer(serializers.Serializer[Any]):
+    """A protected environment that a change affects."""
+
+    project = serializers.CharField(source="project.slug")
+    name = serializers.CharField()
+
+
+class ConfigChangeSerializer(serializers.Serializer[Any]):
+    """A proposed change to a protected environment or a baseline policy."""
+
+    id = serializers.IntegerField()
+    state = serializers.CharField(help_text=f"One of {', '.join(ConfigChangeState.values)}.")
+    summary = serializers.CharField()
+    project = serializers.CharField(source="project.slug", default=None, allow_null=True)
+    environments = AffectedEnvironmentSerializer(source="visible_environments", many=True)
+    diff = ConfigDiffSerializer(source="changed_fields", many=True)
+    proposed_by = serializers.CharField(source="proposed_by.username")
+    proposed_at = serializers.DateTimeField()
+    decided_by = serializers.CharField(source="decided_by.username", default=None, allow_null=True)
+    decided_at = serializers.DateTimeField(allow_null=True)
+    comment = serializers.CharField()
+
+
+class ConfigDecisionSerializer(StrictSerializer):
+    """An optional comment on the decision."""
+
+    comment = Text(max_length=MAX_COMMENT_LENGTH, required=False, allow_blank=True)
+
+
+class ConfigChangeFilter(filters.FilterSet):
+    """Filters for the list."""
+
+    state = filters.ChoiceFilter(choices=ConfigChangeState.choices)
+    project = filters.CharFilter(field_name="project__slug")
+
+
+class ConfigChangesView(Endpoint):
+    """``config-changes/``."""
+
+    queryset = ConfigChange.objects.none()
+    filterset_class = ConfigChangeFilter
+
+    @call(
+        "config-changes",
+        "List configuration changes",
+        name="config_changes_list",
+        answer=ConfigChangeSerializer(many=True),
+    )
+    def get(self, request: Request) -> Response:
+        """Newest first."""
+        return self.listed(ConfigChange.objects.for_display(self.caller), ConfigChangeSerializer)
+
+
+class ConfigChangeEndpoint(Endpoint):
+    """Base class for the routes of one change."""
+
+    def get_change(self, pk: int) -> ConfigChange:
+        """Return the change, or raise ``NotFound`` if the caller cannot see it."""
+        visible = ConfigChange.objects.for_display(self.caller)
+        return one(visible.filter(pk=pk), f"no configuration change {pk}")
+
+
+class ConfigChangeView(ConfigChangeEndpoint):
+    """``config-changes/{id}/``."""
+
+    @call(
+        "config-changes",
+        "Read a configuration change",
+        name="config_changes_read",
+        answer=ConfigChangeSerializer,
+    )
+    def get(self, request: Request, pk: int) -> Response:
+        """Includes the diff."""
+        return Response(ConfigChangeSerializer(self.get_change(pk)).data)
+
+
+class ApproveConfigChangeView(ConfigChangeEndpoint):
+    """``config-changes/{id}/approve/``."""
+
+    @call(
+        "config-changes",
+        "Approve and apply a configuration change",
+        name="config_changes_approve",
+        body=ConfigDecisionSerializer,
+        answer=ConfigChangeSerializer,
+        scope=TokenScope.ADMIN,
+    )
+    def post(self, request: Request, pk: int) -> Response:
+        """Returns 403 to the proposer, and 409 if the configuration has changed since the proposal."""
+        change = self.get_change(pk)
+        approve_config_change(change, **self.body(ConfigDecisionSerializer), by=self.caller)
+        return Response(ConfigChangeSerializer(self.get_change(pk)).data)
+
+
+class RejectConfigChangeView(ConfigChangeEndpoint):
+    """``config-changes/{id}/reject/``."""
+
+    @call(
+        "config-changes",
+        "Reject a configuration change",
+        name="config_changes_reject",
+        body=ConfigDecisionSerializer,
+        answer=ConfigChangeSerializer,
+        scope=TokenScope.ADMIN,
+    )
+    def post(self, request: Request, pk: int) -> Response:
+        """The proposer can use this to withdraw the change."""
+        change = self.get_change(pk)
+        reject_config_change(change, **self.body(ConfigDecisionSerializer), by=self.caller)
+        return Response(ConfigChangeSerializer(self.get_change(pk)).data)

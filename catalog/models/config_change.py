@@ -1,0 +1,144 @@
+"""Proposed configuration changes that wait for a second person."""
+
+from typing import TYPE_CHECKING, Any
+
+from django.conf import settings
+from django.contrib.postgres.fields import ArrayField
+from django.db import models
+from django.urls import reverse
+
+from catalog.models.project import Environment, EnvironmentUserObjectPermission, Project
+
+if TYPE_CHECKING:
+    from catalog.models.user import User
+
+
+class ConfigChangeState(models.TextChoices):
+    """Only a pending change can move to another state."""
+
+    PENDING = "pending", "Pending"
+    APPLIED = "applied", "Applied"
+    REJECTED = "rejected", "Rejected"
+    OUTDATED = "outdated", "Outdated"
+
+
+class ConfigChangeQuerySet(models.QuerySet["ConfigChange"]):
+    """Queries for configuration changes."""
+
+    def pending(self) -> "ConfigChangeQuerySet":
+        """Return the changes that still need a decision."""
+        return self.filter(state=ConfigChangeState.PENDING)
+
+    def visible_to(self, user: "User") -> "ConfigChangeQuerySet":
+        """Return changes in the user's projects, and organization-wide ones that concern the user."""
+        if user.is_superuser and user.is_active:
+            return self
+        grants = EnvironmentUserObjectPermission.objects.held_by(user, "activate_policy")
+        governed = ConfigChange.objects.filter(environments__in=grants.values("content_object_id"))
+        concerned = (
+            models.Q(proposed_by=user)
+            | models.Q(permission__in=user.get_all_permissions())
+            | models.Q(pk__in=governed.values("pk"))
+        )
+        return self.filter(
+            models.Q(project__in=Project.objects.visible_to(user))
+            | (models.Q(project=None) & concerned)
+        )
+
+    def for_display(self, user: "User") -> "ConfigChangeQuerySet":
+        """Return the visible changes, with ``visible_environments`` prefetched for the user."""
+        environments = Environment.objects.visible_to(user).select_related("project")
+        return (
+            self.visible_to(user)
+            .select_related("project", "proposed_by", "decided_by")
+            .prefetch_related(
+                models.Prefetch("environments", environments, to_attr="visible_environments")
+            )
+        )
+
+
+class ConfigChange(models.Model):
+    """A stored call to an action that could weaken a protected environment or a baseline policy."""
+
+    project = models.ForeignKey(Project, models.PROTECT, null=True, related_name="config_changes")
+    """Null for organization-wide objects: teams, roles, users, evidence kinds and baselines."""
+    environments = models.ManyToManyField(Environment, related_name="config_changes")
+    """The protected environments that the change affects."""
+    summary = models.TextField()
+    """Contains no personal data, because it is written to the audit log."""
+    diff = models.JSONField()
+    """A list of ``{field, before, after}``, including unchanged fields."""
+    fingerprint = models.CharField(max_length=64)
+    """Hash of the state before and after. The change applies only while it is the same."""
+    action = models.CharField(max_length=200)
+    arguments = models.JSONField()
+    permission = models.CharField(max_length=100)
+    """The permission that qualifies a reviewer."""
+    subject_ids = ArrayField(models.BigIntegerField(), default=list)
+    """Users whom the change is about. They cannot approve it."""
+    author_ids = ArrayField(models.BigIntegerField(), default=list)
+    """The proposer and the users who counted as the same person when it was proposed."""
+    notified_ids = ArrayField(models.BigIntegerField(), default=list)
+    """Users who could approve when it was proposed. Used for the inbox, never for authorization."""
+    state = models.CharField(
+        max_length=10, choices=ConfigChangeState, default=ConfigChangeState.PENDING
+    )
+    proposed_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
+    proposed_at = models.DateTimeField(auto_now_add=True)
+    decided_by = models.ForeignKey(
+        settings.AUTH_USER_MODEL, models.PROTECT, null=True, related_name="+"
+    )
+    decided_at = models.DateTimeField(null=True)
+    comment = models.TextField(blank=True, max_length=2000)
+    """The reviewer's comment, or the reason why the change is outdated."""
+
+    objects = ConfigChangeQuerySet.as_manager()
+
+    class Meta:
+        ordering = ["-id"]
+        constraints = [
+            models.CheckConstraint(
+                condition=models.Q(state__in=ConfigChangeState.values),
+                name="config_change_state_is_known",
+            ),
+            models.CheckConstraint(
+                condition=~models.Q(state="applied")
+                | (
+                    models.Q(decided_by__isnull=False)
+                    & ~models.Q(decided_by=models.F("proposed_by"))
+                ),
+                name="config_change_applied_by_second_person",
+            ),
+        ]
+        indexes = [
+            models.Index(
+                fields=["id"], condition=models.Q(state="pending"), name="pending_config_changes"
+            ),
+        ]
+
+    def __str__(self) -> str:
+        return f"configuration change {self.pk}"
+
+    def get_absolute_url(self) -> str:
+        """Return the URL of the page with the diff."""
+        return reverse("catalog:config-change", args=[self.pk])
+
+    @property
+    def changed_fields(self) -> list[dict[str, str | None]]:
+        """The rows of the diff whose value changes."""
+        return [row for row in self.diff if row["before"] != row["after"]]
+
+    @property
+    def audit_stream(self) -> str:
+        """The audit stream of this change."""
+        return f"config-change/{self.pk}"
+
+    @property
+    def audit_object(self) -> dict[str, Any]:
+        """The identity of this change in an audit event."""
+        return {"type": "config-change", "id": self.pk, "label": str(self)}
+
+    @property
+    def audit_project(self) -> str | None:
+        """The project's slug, unless the change is organization-wide."""
+        return self.project.slug if self.project else None

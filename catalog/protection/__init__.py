@@ -1,0 +1,1 @@
+"""Protected environments: changes that could weaken one need a second person."""

@@ -1,0 +1,194 @@
+"""Which grants of access could weaken a protected environment. Revoking access never does."""
+
+from collections.abc import Collection, Iterable, Mapping
+from typing import Any, Final
+
+from django.db.models import Q
+
+from audit.times import in_utc
+from catalog.locking import locked_projects
+from catalog.models import Deputy, Environment, Membership, Project, Role, Team, User
+from catalog.permissions import (
+    ENVIRONMENT_PERMISSIONS,
+    PROJECT_PERMISSIONS,
+    Permission,
+    PortalPermission,
+    environment_ids_with,
+)
+from catalog.protection.review import require_second_person
+from catalog.protection.rules import rule_source
+
+# A new permission is sensitive until it is listed here.
+_ROUTINE: Final = {
+    Permission.VIEW_PROJECT,
+    Permission.VIEW_AUDIT,
+    Permission.REGISTER_ARTIFACT,
+    Permission.ADD_EVIDENCE,
+    Permission.EDIT_MODEL_CARD,
+    Permission.SEAL_RELEASE,
+    Permission.SUBMIT_CHANGE,
+}
+_PROJECT_WIDE: Final = {permission.codename for permission in PROJECT_PERMISSIONS - _ROUTINE}
+_PER_ENVIRONMENT: Final = {permission.codename for permission in ENVIRONMENT_PERMISSIONS - _ROUTINE}
+
+
+def _affected_by_role(
+    project: Project, role: Role, limited_to: Collection[Environment]
+) -> list[Environment]:
+    """Return the protected environments over which the role gives control."""
+    protected = list(project.environments.protected())
+    if _PROJECT_WIDE.intersection(role.permissions):
+        return protected
+    in_scope = [
+        environment for environment in protected if not limited_to or environment in limited_to
+    ]
+    if not in_scope or _PER_ENVIRONMENT.intersection(role.permissions):
+        return in_scope
+    return rule_source().filter_by_approver_group(in_scope, role=role.slug)
+
+
+def _live_memberships(condition: Q) -> list[Membership]:
+    """Return the memberships, with their projects locked so that protection cannot start meanwhile."""
+    memberships = Membership.objects.live().filter(condition)
+    locked_projects(memberships.values_list("project_id", flat=True))
+    relevant = memberships.filter(project__environments__protected=True).distinct()
+    return list(relevant.select_related("project", "role").prefetch_related("environments"))
+
+
+def _affected_by_memberships(memberships: Iterable[Membership]) -> list[Environment]:
+    return [
+        environment
+        for membership in memberships
+        for environment in _affected_by_role(
+            membership.project, membership.role, list(membership.environments.all())
+        )
+    ]
+
+
+def _describe_roles(memberships: Iterable[Membership]) -> list[str]:
+    """Name the roles but not the projects, which the reviewer may not be allowed to see."""
+    return sorted({membership.role.slug for membership in memberships})
+
+
+def review_role_grant(
+    membership: Membership, *, summary: str, details: Mapping[str, Any], grantees: Iterable[User]
+) -> None:
+    """Require a second person if the saved membership gives control over a protected environment."""
+    role, limited_to = membership.role, list(membership.environments.all())
+    if affected := _affected_by_role(membership.project, role, limited_to):
+        require_second_person(
+            summary=summary,
+            before={},
+            after={
+                **details,
+                "role": role.slug,
+                "permissions": role.permissions,
+                "environments": sorted(environment.name for environment in limited_to) or "all",
+            },
+            permission=Permission.MANAGE_MEMBERS,
+            project=membership.project,
+            environments=affected,
+            subjects=grantees,
+        )
+
+
+def review_delegate(delegation: Deputy) -> None:
+    """Require a second person if the delegated role gives control over a protected environment."""
+    absence, membership = delegation.absence, delegation.stands_for
+    review_role_grant(
+        membership,
+        summary=f"Name a delegate for the role {membership.role.slug} in {membership.project.slug}",
+        details={
+            "delegate": delegation.person.username,
+            "acts for": absence.person.username,
+            "from": in_utc(absence.starts_at),
+            "until": in_utc(absence.ends_at),
+        },
+        grantees=[delegation.person, absence.person],
+    )
+
+
+def review_team_member(team: Team, person: User) -> None:
+    """Require a second person if the team has a sensitive role, or an approval rule names it."""
+    memberships = _live_memberships(Q(team=team))
+    protected = list(Environment.objects.protected().select_related("project"))
+    naming_team = rule_source().filter_by_approver_group(protected, team=team.slug)
+    if affected := [*_affected_by_memberships(memberships), *naming_team]:
+        require_second_person(
+            summary=f"Add a member to the team {team.slug}",
+            before={},
+            after={
+                "team": team.slug,
+                "user": person.username,
+                "roles": _describe_roles(memberships),
+            },
+            permission=PortalPermission.MANAGE_PEOPLE,
+            environments=affected,
+            subjects=[person],
+        )
+
+
+def review_role_permissions(role: Role, before: list[str], holders: Iterable[User]) -> None:
+    """Require a second person if the role gains a sensitive permission in a protected environment."""
+    added = set(role.permissions).difference(before) & (_PROJECT_WIDE | _PER_ENVIRONMENT)
+    if not added:
+        return
+    memberships = _live_memberships(Q(role=role))
+    for membership in memberships:
+        membership.role = role
+    if affected := _affected_by_memberships(memberships):
+        require_second_person(
+            summary=f"Add permissions to the role {role.slug}",
+            before={"permissions": dict.fromkeys(before, "granted")},
+            after={"permissions": dict.fromkeys(role.permissions, "granted")},
+            permission=PortalPermission.MANAGE_PEOPLE,
+            environments=affected,
+            subjects=holders,
+        )
+
+
+def review_reactivation(person: User) -> None:
+    """Require a second person if the account would regain control over a protected environment."""
+    memberships = _live_memberships(Q(user=person) | Q(team__members=person))
+    if affected := _affected_by_memberships(memberships):
+        require_second_person(
+            summary="Reactivate an account",
+            before={},
+            after={"user": person.username, "roles": _describe_roles(memberships)},
+            permission=PortalPermission.MANAGE_PEOPLE,
+            environments=affected,
+            subjects=[person],
+        )
+
+
+def review_identity_addition(person: User, value: str, *, by: User) -> None:
+    """Require a second person if an approver attributes an author name to another account.
+
+    The name could be the approver's own, which would let them approve their own commits. For any other
+    administrator, that already takes two people.
+    """
+    if person.pk != by.pk:
+        _review_identity(
+            by, person, "Add an author identity to an account", before={}, after={"identity": value}
+        )
+
+
+def review_identity_removal(person: User, value: str) -> None:
+    """Require a second person if an approver would no longer be recognized as an author."""
+    summary = "Remove an author identity from an approver"
+    _review_identity(person, person, summary, before={"identity": value}, after={})
+
+
+def _review_identity(
+    approver: User, person: User, summary: str, *, before: dict[str, str], after: dict[str, str]
+) -> None:
+    approves_in = environment_ids_with(approver, Permission.APPROVE_CHANGE)
+    if affected := list(Environment.objects.protected().filter(pk__in=approves_in)):
+        require_second_person(
+            summary=summary,
+            before={person.username: before} if before else {},
+            after={person.username: after} if after else {},
+            permission=PortalPermission.MANAGE_PEOPLE,
+            environments=affected,
+            subjects=[person],
+        )

@@ -1,0 +1,163 @@
+"""Turn a call to an action into a proposal, and replay it once it is approved (docs/adr/0037).
+
+An action is decorated with ``reviewed_action``. After it has authorized and validated its input, it calls
+``require_second_person`` if the change could weaken a control.
+"""
+
+import hashlib
+import json
+from collections.abc import Callable, Iterable, Mapping
+from contextvars import ContextVar
+from dataclasses import dataclass
+from functools import wraps
+from typing import Any, ParamSpec, TypeVar, cast
+
+from django.core.exceptions import ObjectDoesNotExist
+from django.db import transaction
+from django.utils.module_loading import import_string
+
+from audit.origin import Origin, coming_from, current_origin
+from audit.record import record
+from catalog.audit_events import CatalogEvent
+from catalog.models import ConfigChange, Environment, Project, User
+from catalog.permissions import Permission, PortalPermission
+from catalog.protection.arguments import decode, encode
+from catalog.protection.diff import build_diff
+from catalog.protection.errors import ApprovalRequired, ConfigChangeOutdated
+from catalog.protection.reviewers import find_authors, find_reviewers
+
+P = ParamSpec("P")
+R = TypeVar("R")
+
+_STATE_CHANGED = "The configuration has changed since this change was proposed."
+
+
+class _ReviewNeeded(Exception):
+    def __init__(self, change: ConfigChange, environments: list[Environment]) -> None:
+        self.change = change
+        self.environments = environments
+
+
+@dataclass
+class _Replay:
+    fingerprint: str
+    matched: bool = False
+
+
+_replay: ContextVar[_Replay | None] = ContextVar("config_change_replay", default=None)
+
+
+def reviewed_action(action: Callable[P, R]) -> Callable[P, R]:
+    """Run a module-level action in its own transaction, and store the call if it needs a second person.
+
+    The action takes the acting user as the keyword ``by``. Its other arguments are stored, so they must not
+    contain secrets.
+    """
+
+    @wraps(action)
+    def run(*args: P.args, **kwargs: P.kwargs) -> R:
+        try:
+            with transaction.atomic(durable=True):
+                return action(*args, **kwargs)
+        except _ReviewNeeded as needed:
+            change = needed.change
+            change.action = f"{action.__module__}.{action.__name__}"
+            change.proposed_by = cast("User", kwargs.pop("by"))
+            change.arguments = encode([args, kwargs])
+            raise ApprovalRequired(_propose(change, needed.environments)) from None
+
+    return run
+
+
+def require_second_person(
+    *,
+    summary: str,
+    before: Mapping[str, Any],
+    after: Mapping[str, Any],
+    permission: Permission | PortalPermission,
+    project: Project | None = None,
+    environments: Iterable[Environment] = (),
+    subjects: Iterable[User] = (),
+) -> None:
+    """Return only if a second person approved exactly this change. Call it at most once per action.
+
+    Args:
+        summary: one line without personal data.
+        before: the state that the change starts from, as JSON values.
+        after: the state that it leads to.
+        permission: what qualifies a reviewer.
+        project: the project whose members can see the change; None if it is organization-wide.
+        environments: the protected environments that it affects.
+        subjects: the users who gain from the change or whose data appears in the diff.
+
+    Raises:
+        ConfigChangeOutdated: the approved change had a different diff or affected other environments.
+    """
+    affected = sorted(set(environments), key=lambda environment: environment.pk)
+    state = [summary, before, after, permission.value, [environment.pk for environment in affected]]
+    serialized = json.dumps(state, sort_keys=True, default=str)
+    fingerprint = hashlib.sha256(serialized.encode()).hexdigest()
+    if replay := _replay.get():
+        if replay.fingerprint != fingerprint:
+            raise ConfigChangeOutdated(_STATE_CHANGED)
+        replay.matched = True
+        return
+    change = ConfigChange(
+        project=project,
+        summary=summary,
+        diff=build_diff(before, after),
+        fingerprint=fingerprint,
+        permission=permission.value,
+        subject_ids=sorted({user.pk for user in subjects}),
+    )
+    raise _ReviewNeeded(change, affected)
+
+
+@transaction.atomic(durable=True)
+def _propose(change: ConfigChange, environments: list[Environment]) -> ConfigChange:
+    duplicates = ConfigChange.objects.pending().filter(
+        proposed_by=change.proposed_by,
+        action=change.action,
+        arguments=change.arguments,
+        fingerprint=change.fingerprint,
+    )
+    if duplicate := duplicates.first():
+        return duplicate
+    change.author_ids = sorted(find_authors(change.proposed_by))
+    change.save(force_insert=True)
+    change.environments.set(environments)
+    change.notified_ids = [user.pk for user in find_reviewers(change)]
+    change.save(update_fields=["notified_ids"])
+    record(
+        CatalogEvent.CONFIG_CHANGE_PROPOSED,
+        subject=change,
+        by=change.proposed_by,
+        summary=change.summary,
+    )
+    return change
+
+
+@transaction.atomic
+def replay_action(change: ConfigChange) -> None:
+    """Run the stored call as its proposer, with all of the action's checks. Changes nothing on failure.
+
+    Raises:
+        ConfigChangeOutdated: the action would now do something other than what the diff shows.
+        DomainError: the action rejects the call.
+    """
+    try:
+        action = import_string(change.action).__wrapped__
+        args, kwargs = decode(change.arguments)
+    except (ImportError, ObjectDoesNotExist):
+        raise ConfigChangeOutdated(_STATE_CHANGED) from None
+    replay = _Replay(change.fingerprint)
+    token = _replay.set(replay)
+    origin = current_origin()
+    try:
+        # The reviewer's IP address and token must not be attributed to the proposer.
+        with coming_from(Origin(origin.channel, origin.request_id)):
+            action(*args, **kwargs, by=change.proposed_by)
+    finally:
+        _replay.reset(token)
+    if not replay.matched:
+        raise ConfigChangeOutdated(_STATE_CHANGED)

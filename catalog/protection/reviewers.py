@@ -1,0 +1,123 @@
+"""Who can be the second person for a configuration change."""
+
+from django.contrib.auth.backends import ModelBackend
+from django.db.models import Count, Q, QuerySet
+
+from audit.origin import current_origin
+from catalog.models import (
+    Absence,
+    ApiToken,
+    ConfigChange,
+    Deputy,
+    EnvironmentUserObjectPermission,
+    ProjectUserObjectPermission,
+    ServiceAccount,
+    TokenScope,
+    User,
+    UserKind,
+)
+from catalog.permissions import PROJECT_PERMISSIONS, Permission, PortalPermission
+
+
+def find_authors(proposer: User) -> set[int]:
+    """Return the proposer, the users who control the credentials in use, and their delegates."""
+    authors = {proposer.pk}
+    if current_origin().token is not None or not proposer.is_person:
+        authors.update(ApiToken.objects.filter(user=proposer).values_list("created_by", flat=True))
+        authors.update(
+            ServiceAccount.objects.filter(user=proposer).values_list("created_by", flat=True)
+        )
+    return _with_delegations(authors)
+
+
+def _with_delegations(user_ids: set[int]) -> set[int]:
+    """Add the absent users that these users stand in for, and every delegate of either group."""
+    delegations = Deputy.objects.filter(absence__in=Absence.objects.ahead())
+    absent = delegations.filter(person__in=user_ids).values_list("absence__person", flat=True)
+    principals = user_ids | set(absent)
+    delegates = delegations.filter(absence__person__in=principals).values_list("person", flat=True)
+    return principals | set(delegates)
+
+
+def _current_authors(change: ConfigChange) -> set[int]:
+    return {*change.author_ids, *_with_delegations({change.proposed_by_id})}
+
+
+def qualified_users(change: ConfigChange) -> QuerySet[User]:
+    """Return the people who have the permission to review the change, including its proposer.
+
+    Besides holders of the change's own permission, anyone who can choose the policy of every affected
+    environment qualifies, so that a project with one administrator has a second person. Changes that affect a
+    baseline or an evidence kind are left to policy authors.
+    """
+    codename = change.permission.partition(".")[2]
+    project_grants = ProjectUserObjectPermission.objects.filter(content_object=change.project_id)
+    qualified = Q(is_superuser=True)
+    if change.permission in PROJECT_PERMISSIONS:
+        qualified |= Q(pk__in=project_grants.with_permission(codename).values("user"))
+    elif change.permission in set(PortalPermission):
+        holders = Q(pk__in=ModelBackend().with_perm(change.permission).values("pk"))
+        if change.project_id:
+            holders &= Q(pk__in=project_grants.with_permission("view_project").values("user"))
+        qualified |= holders
+    environment_ids = list(change.environments.values_list("pk", flat=True))
+    if environment_ids and change.permission != PortalPermission.EDIT_POLICIES:
+        governors = (
+            EnvironmentUserObjectPermission.objects.with_permission(
+                Permission.ACTIVATE_POLICY.codename
+            )
+            .filter(content_object__in=environment_ids)
+            .values("user")
+            .annotate(governed=Count("content_object"))
+            .filter(governed=len(environment_ids))
+        )
+        qualified |= Q(pk__in=governors.values("user"))
+    return User.objects.filter(qualified, kind=UserKind.PERSON, is_active=True)
+
+
+def find_reviewers(change: ConfigChange) -> QuerySet[User]:
+    """Return the people who can approve the change now."""
+    excluded = [*_current_authors(change), *change.subject_ids]
+    return qualified_users(change).exclude(pk__in=excluded).order_by("username")
+
+
+def approval_denial(change: ConfigChange, user: User) -> str:
+    """Return why the user cannot approve the change, or an empty string if they can."""
+    if user.pk == change.proposed_by_id:
+        return "You proposed this change, so a second person must approve it."
+    if user.pk in _current_authors(change):
+        return (
+            "You count as the same person as the proposer, because of a delegation or because you "
+            "control the proposer's credentials. Another person must approve this change."
+        )
+    if user.pk in change.subject_ids:
+        return "This change affects your own access, so another person must approve it."
+    if _may_be_impersonated(change, user):
+        return (
+            "The proposer has issued an API token for your account. Approve this change in the "
+            "browser, or with a token that has the approve scope."
+        )
+    if not qualified_users(change).filter(pk=user.pk).exists():
+        return (
+            f"Approving this change requires a person with the "
+            f"{change.permission.partition('.')[2]} permission."
+        )
+    return ""
+
+
+def can_reject(change: ConfigChange, user: User) -> bool:
+    """Return whether the user can reject the change. Proposers withdraw a change by rejecting it."""
+    return user.pk == change.proposed_by_id or qualified_users(change).filter(pk=user.pk).exists()
+
+
+def _may_be_impersonated(change: ConfigChange, user: User) -> bool:
+    """A token can issue further tokens, but only its owner can obtain one with the approve scope."""
+    tokens = ApiToken.objects.filter(user=user)
+    token_id = current_origin().token
+    return (
+        token_id is not None
+        and not tokens.filter(pk=token_id, scopes__contains=[TokenScope.APPROVE]).exists()
+        and tokens.filter(
+            created_by__in=change.author_ids, created_by__kind=UserKind.PERSON
+        ).exists()
+    )

@@ -1,0 +1,89 @@
+"""Editing an input of a rule so that the rule stops applying needs permission over that rule.
+
+An action lists the rules before and after its edit and compares the lists, so it does not need to know which
+inputs a rule reads. The rules live in a higher layer, in the module that ``ENVIRONMENT_RULES`` names.
+"""
+
+from collections.abc import Hashable, Iterable, Sequence
+from dataclasses import dataclass, field
+from importlib import import_module
+from typing import Protocol, cast
+
+from django.conf import settings
+
+from catalog.errors import NotPermitted
+from catalog.models import Environment, Project, User
+from catalog.permissions import Permission, PortalPermission, allowed, allowed_portal
+
+
+@dataclass(frozen=True, kw_only=True)
+class Rule:
+    """A freeze, change window, baseline or policy condition, as it applies to one environment.
+
+    Attributes:
+        key: differs whenever the rule could have a different effect.
+        permission: what it takes to change the rule itself.
+        held_on: where that permission is needed; empty for a portal permission.
+    """
+
+    key: Hashable
+    title: str = field(compare=False)
+    permission: Permission | PortalPermission = field(compare=False)
+    held_on: Sequence[Project | Environment] = field(default=(), compare=False)
+    is_baseline: bool = field(default=False, compare=False)
+    requires_protection: bool = field(default=False, compare=False)
+
+    def can_be_changed_by(self, user: User) -> bool:
+        """Return whether the user has permission over this rule."""
+        if isinstance(self.permission, PortalPermission):
+            return allowed_portal(user, self.permission)
+        return all(allowed(user, self.permission, target) for target in self.held_on)
+
+
+class RuleSource(Protocol):
+    """The module that knows the calendar and the policies."""
+
+    def find_rules(self, environment: Environment) -> list[Rule]:
+        """Return the rules that apply to the saved environment."""
+
+    def filter_by_approver_group(
+        self, environments: Sequence[Environment], *, role: str = "", team: str = ""
+    ) -> list[Environment]:
+        """Return the environments with an approval rule that names the role or the team."""
+
+
+def rule_source() -> RuleSource:
+    """Load the module."""
+    return cast("RuleSource", import_module(settings.ENVIRONMENT_RULES))
+
+
+def authorize_escape(before: Iterable[Rule], after: Iterable[Rule], *, by: User) -> list[Rule]:
+    """Return the rules that an edit escapes.
+
+    Raises:
+        NotPermitted: the user could not change one of those rules directly.
+    """
+    remaining = set(after)
+    escaped = [rule for rule in before if rule not in remaining]
+    for rule in escaped:
+        if not rule.can_be_changed_by(by):
+            codename = rule.permission.value.partition(".")[2]
+            raise NotPermitted(
+                f"This change would bypass {rule.title}. It requires the {codename} permission for that "
+                "rule. Ask a user who has it to make the change.",
+                extra={"permission": codename},
+            )
+    return escaped
+
+
+def describe_escape(escaped: Iterable[Rule]) -> dict[str, list[str]]:
+    """Return the diff field that warns the reviewer about escaped rules."""
+    titles = sorted({rule.title for rule in escaped})
+    return {"bypasses": titles} if titles else {}
+
+
+def review_permission(escaped: Iterable[Rule]) -> Permission | PortalPermission:
+    """Return what qualifies a reviewer: leaving the scope of a baseline needs a second policy author."""
+    if any(rule.is_baseline for rule in escaped):
+        return PortalPermission.EDIT_POLICIES
+    return Permission.MANAGE_PROJECT

@@ -1,0 +1,24 @@
+"""Turn protection on. This only tightens, so it never needs a second person."""
+
+from collections.abc import Iterable
+
+from audit.record import record
+from catalog.audit_events import CatalogEvent
+from catalog.locking import locked
+from catalog.models import Environment, User
+
+
+def apply_required_protection(
+    environments: Iterable[Environment], *, by: User
+) -> list[Environment]:
+    """Protect the environments inside the caller's transaction; return those that were unprotected."""
+    changed = []
+    for environment in sorted(environments, key=lambda environment: environment.pk):
+        current = locked(environment)
+        if not current.protected:
+            current.protected = True
+            current.save(update_fields=["protected"])
+            record(CatalogEvent.ENVIRONMENT_PROTECTED, subject=current, by=by)
+            changed.append(current)
+        environment.protected = True
+    return changed

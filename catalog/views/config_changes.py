@@ -1,0 +1,114 @@
+"""Pages for configuration changes: the list and the diff."""
+
+from typing import Any
+
+from django import forms
+from django.contrib import messages
+from django.http import HttpResponse
+from django.shortcuts import get_object_or_404, redirect
+from django.urls import reverse
+from django.utils.functional import cached_property
+
+from catalog.actions.decide_config_change import (
+    MAX_COMMENT_LENGTH,
+    approve_config_change,
+    reject_config_change,
+)
+from catalog.models import ConfigChange, ConfigChangeState
+from catalog.protection.errors import ConfigChangeOutdated
+from catalog.protection.reviewers import approval_denial, can_reject, find_reviewers
+from catalog.views.page import Page, PageAction
+from catalog.views.paging import slice_of
+
+
+class DecisionForm(forms.Form):
+    """The comment that accompanies Approve or Reject."""
+
+    comment = forms.CharField(
+        required=False, max_length=MAX_COMMENT_LENGTH, widget=forms.Textarea(attrs={"rows": 2})
+    )
+
+
+class ConfigChangesPage(Page):
+    """``/config-changes/``."""
+
+    template_name = "catalog/config_changes/list.html"
+
+    def context(self) -> dict[str, Any]:
+        """List the pending changes, or the closed ones."""
+        changes = ConfigChange.objects.for_display(self.caller)
+        closed = bool(self.request.GET.get("closed"))
+        changes = changes.exclude(state=ConfigChangeState.PENDING) if closed else changes.pending()
+        return {"page": slice_of(changes, self.request, descending=True), "closed": closed}
+
+
+class ConfigChangePage(Page):
+    """``/config-changes/<id>/``."""
+
+    template_name = "catalog/config_changes/detail.html"
+
+    @cached_property
+    def change(self) -> ConfigChange:
+        """The change in the URL; 404 if the user cannot see it."""
+        visible = ConfigChange.objects.for_display(self.caller)
+        return get_object_or_404(visible, pk=self.kwargs["pk"])
+
+    def context(self) -> dict[str, Any]:
+        """Show the diff and, while the change is pending, who can decide."""
+        change = self.change
+        rows = [_table_row(row) for row in change.diff]
+        context: dict[str, Any] = {
+            "change": change,
+            "changed": [row for row in rows if row["change"] != "unchanged"],
+            "unchanged": [row for row in rows if row["change"] == "unchanged"],
+            "crumbs": [("Configuration changes", reverse("catalog:config-changes"))],
+        }
+        if change.state == ConfigChangeState.PENDING:
+            context |= {
+                "denial": approval_denial(change, self.caller),
+                "can_reject": can_reject(change, self.caller),
+                "reviewers": find_reviewers(change),
+                "form": DecisionForm(),
+            }
+        return context
+
+    def back(self) -> str:
+        """Return the URL of the diff."""
+        return self.change.get_absolute_url()
+
+
+class ApproveConfigChange(PageAction, ConfigChangePage):
+    """``/config-changes/<id>/approve/``."""
+
+    form_class = DecisionForm
+
+    def act(self, fields: dict[str, Any]) -> str | HttpResponse:
+        """Approve the change. If it turns out to be outdated, reload the page to show its new state."""
+        try:
+            approve_config_change(self.change, **fields, by=self.caller)
+        except ConfigChangeOutdated as error:
+            messages.error(self.request, error.sentence)
+            return redirect(self.change)
+        return "The change was approved and applied."
+
+
+class RejectConfigChange(PageAction, ConfigChangePage):
+    """``/config-changes/<id>/reject/``."""
+
+    form_class = DecisionForm
+
+    def act(self, fields: dict[str, Any]) -> str:
+        """Reject the change."""
+        reject_config_change(self.change, **fields, by=self.caller)
+        return "The change was closed without being applied."
+
+
+def _table_row(row: dict[str, str | None]) -> dict[str, str | None]:
+    before, after = row["before"], row["after"]
+    if before == after:
+        change = "unchanged"
+    elif before is None:
+        change = "added"
+    else:
+        change = "removed" if after is None else "changed"
+    return {"name": row["field"], "change": change, "old": before, "new": after}

@@ -1,0 +1,1 @@
+"""Reviews of deployment target changes in protected environments."""

@@ -1,0 +1,96 @@
+"""Require a second person for changes to where and how a protected environment is deployed."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from django.db.models import Model
+
+from catalog.models import User
+from catalog.protection.review import require_second_person
+from catalog.protection.rules import authorize_escape, describe_escape, review_permission
+from deployments.executors.kubernetes.workloads import WORKLOADS
+from deployments.executors.registry import executor_of
+from deployments.models import Target, WorkloadBinding
+from releases.protection.rules import find_rules
+
+
+def describe_target(target: Target | None) -> dict[str, Any]:
+    """Return the target's settings for a diff."""
+    if target is None:
+        return {}
+    values = {field.name: field.of(target) for field in executor_of(target).fields}
+    return {
+        "executor": target.executor,
+        **{
+            name: str(value) if isinstance(value, Model) else value
+            for name, value in values.items()
+            if value
+        },
+        "timeout_seconds": target.timeout_seconds,
+    }
+
+
+def describe_binding(binding: WorkloadBinding) -> dict[str, Any]:
+    """Return the binding's settings for a diff."""
+    kind = WORKLOADS.get(binding.workload_kind)
+    names = ["workload_kind", "workload", "replicas", "adopt", *(kind.columns if kind else ())]
+    values = {name: getattr(binding, name) for name in names}
+    settings = {name: value for name, value in values.items() if value not in ("", [], {})}
+    return {"binding": {"artifact": binding.artifact.name, **settings}}
+
+
+def review_target_change(
+    target: Target,
+    *,
+    summary: str,
+    before: Mapping[str, Any],
+    after: Mapping[str, Any],
+    by: User,
+    extends_reach: bool = True,
+) -> None:
+    """Check a saved change to a target or its bindings.
+
+    An environment that points at another environment's workloads deploys there under its own rules. So the
+    other environment's protection, freezes and policy count as well.
+
+    Raises:
+        NotPermitted: the change bypasses a rule of another environment that ``by`` cannot change.
+    """
+    environment = target.environment
+    neighbors = _sharing_namespace(target) if extends_reach else []
+    escaped = [
+        rule
+        for neighbor in neighbors
+        if _workloads(neighbor) & _workloads(target)
+        for rule in authorize_escape(
+            find_rules(neighbor.environment), find_rules(environment), by=by
+        )
+    ]
+    involved = [environment, *(neighbor.environment for neighbor in neighbors)]
+    affected = [candidate for candidate in involved if candidate.protected]
+    if not affected and not any(rule.is_baseline for rule in escaped):
+        return
+    shared = {"shares namespace with": [other.name for other in involved[1:]]} if neighbors else {}
+    require_second_person(
+        summary=summary,
+        before=before,
+        after={**after, **shared, **describe_escape(escaped)},
+        permission=review_permission(escaped),
+        project=environment.project,
+        environments=affected,
+    )
+
+
+def _sharing_namespace(target: Target) -> list[Target]:
+    if target.cluster_id is None:
+        return []
+    others = Target.objects.filter(
+        cluster=target.cluster_id,
+        namespace=target.namespace,
+        environment__project=target.environment.project_id,
+    )
+    return list(others.exclude(pk=target.pk).select_related("environment__project").order_by("pk"))
+
+
+def _workloads(target: Target) -> set[tuple[str, str]]:
+    return set(target.bindings.values_list("workload_kind", "workload"))

@@ -1,0 +1,41 @@
+"""Configuration changes for which the user can be the second person."""
+
+from collections.abc import Sequence
+from typing import Any, Final
+
+from catalog.models import ConfigChange, User
+from portal.inbox.section import Section
+from releases.rows import Listed
+from releases.seen import IN_VISIBLE_PROJECT
+
+
+class ConfigChanges(Section):
+    """Pending changes, oldest first."""
+
+    name = "config_changes"
+    title = "Configuration changes to review"
+    position = 12
+    source = """(
+            SELECT id AS number, project_id FROM catalog_configchange
+            WHERE state = 'pending' AND %(caller)s = ANY(notified_ids)
+        ) cr"""
+    order = "cr.number"
+    waits = True
+    row_template = "catalog/config_changes/row.html"
+
+    @property
+    def visible(self) -> str:
+        """Include organization-wide changes, which have no project."""
+        return f"FROM {self.source} WHERE cr.project_id IS NULL OR {IN_VISIBLE_PROJECT}"
+
+    def rows(self, chosen: Sequence[int]) -> list[Any]:
+        """Load the changes."""
+        changes = ConfigChange.objects.filter(pk__in=chosen).defer("diff", "arguments")
+        return list(changes.select_related("project", "proposed_by").order_by("pk"))
+
+    def sentence(self, row: Listed, about: str, reader: User) -> str:
+        """Unused: the row template shows the summary."""
+        return about
+
+
+SECTION: Final = ConfigChanges()

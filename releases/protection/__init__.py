@@ -1,0 +1,1 @@
+"""What protected environments need to know about policies and the calendar."""

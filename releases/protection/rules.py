@@ -1,0 +1,116 @@
+"""The rules that depend on an environment's tier or name, or on its project's risk tier."""
+
+from collections.abc import Iterator, Sequence
+from collections.abc import Set as AbstractSet
+from dataclasses import replace
+
+from django.db.models import Q
+from django.utils import timezone
+
+from catalog.models import Environment, Project
+from catalog.permissions import Permission, PortalPermission
+from catalog.protection.rules import Rule
+from releases.baselines.effective import effective_policies
+from releases.baselines.scope import baselines_for
+from releases.calendar.environment_calendar import calendar_of
+from releases.gates.references import members_read
+from releases.models import Period, PeriodKind
+from releases.policy_document import Policy
+
+
+def find_rules(environment: Environment) -> list[Rule]:
+    """Return the rules that apply to the saved environment."""
+    return [*_calendar_rules(environment), *_policy_rules(environment)]
+
+
+def filter_by_approver_group(
+    environments: Sequence[Environment], *, role: str = "", team: str = ""
+) -> list[Environment]:
+    """Return the environments with an approval rule that names the role or the team."""
+    policies = effective_policies(environments)
+    return [
+        environment
+        for environment in environments
+        if (policy := policies[environment.pk].policy)
+        and any(role in rule.roles or team in rule.teams for rule in policy.every_rule)
+    ]
+
+
+def find_prerequisite_rules(environment: Environment, names: AbstractSet[str]) -> Iterator[Rule]:
+    """Yield the rules that require releases for the environment to be verified under one of the names."""
+    for rule, policy in _policies(environment):
+        if not names.isdisjoint(policy.requires.verified_in):
+            yield replace(rule, title=f"the promotion order of {environment} in {rule.title}")
+
+
+def _calendar_rules(environment: Environment) -> Iterator[Rule]:
+    """Include future freezes, and past windows, which keep an environment closed."""
+    periods = list(
+        Period.objects.standing().filter(
+            Q(kind=PeriodKind.WINDOW) | Q(over_at=None) | Q(over_at__gt=timezone.now()),
+            Q(project_ids=[]) | Q(project_ids__contains=[environment.project_id]),
+            Q(tiers=[]) | Q(tiers__contains=[environment.tier]),
+            Q(environment_names=[]) | Q(environment_names__overlap=environment.names),
+        )
+    )
+    scopes = calendar_of(environment, at=timezone.now()).window_scopes.values()
+    alternatives = {
+        window.pk: frozenset(other.pk for other in scope) for scope in scopes for window in scope
+    }
+    for period in periods:
+        yield Rule(
+            # Gaining an alternative window widens a window just as losing it does.
+            key=("period", period.pk, alternatives.get(period.pk)),
+            title=f"the {period}",
+            permission=(
+                Permission.MANAGE_CALENDAR
+                if period.project_ids
+                else PortalPermission.MANAGE_WHOLE_CALENDAR
+            ),
+            held_on=list(Project.objects.filter(pk__in=period.project_ids)),
+        )
+
+
+def _policies(environment: Environment) -> Iterator[tuple[Rule, Policy]]:
+    """Yield the environment's own policy and each baseline, as a rule and as a parsed document."""
+    active = environment.policy_activations.filter(ended_at=None)
+    if activation := active.select_related("policy_version__policy").first():
+        version = activation.policy_version
+        rule = Rule(
+            key=("policy", version.pk),
+            title=f"the policy {version}",
+            permission=Permission.ACTIVATE_POLICY,
+            held_on=[environment],
+        )
+        yield rule, Policy.from_document(version.document)
+    for baseline in baselines_for(environment):
+        rule = Rule(
+            key=("baseline", baseline.pk),
+            title=f"the baseline policy {baseline}",
+            permission=PortalPermission.EDIT_POLICIES,
+            is_baseline=True,
+            requires_protection=baseline.require_protection,
+        )
+        yield rule, Policy.from_document(baseline.policy_version.document)
+
+
+def _policy_rules(environment: Environment) -> Iterator[Rule]:
+    """Yield each policy, and each of its conditions that depends on an editable input."""
+    for rule, policy in _policies(environment):
+        yield rule
+        for gate in policy.gates:
+            if inputs := _gate_inputs(gate.expression, environment):
+                title = f"the gate {gate.name} of {rule.title}"
+                yield replace(rule, key=(rule.key, gate.name, inputs), title=title)
+        exempt = policy.standard.risk_tiers if policy.standard else ()
+        if exempt and environment.project.risk_tier not in exempt:
+            title = f"the risk tier limit on standard changes in {rule.title}"
+            yield replace(rule, key=(rule.key, "standard"), title=title)
+
+
+def _gate_inputs(expression: str, environment: Environment) -> tuple[str, ...]:
+    """Return the values of the environment that the expression can read."""
+    read = members_read(expression, "environment")
+    return tuple(
+        getattr(environment, name) for name in ("name", "tier") if read is None or name in read
+    )

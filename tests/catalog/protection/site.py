@@ -1,0 +1,80 @@
+"""The project that the protection tests start from."""
+
+from datetime import timedelta
+
+from django.utils import timezone
+
+from catalog.actions.announce_absence import announce_absence
+from catalog.actions.change_environment import change_environment
+from catalog.actions.name_deputy import name_deputy
+from catalog.models import Membership
+from deployments.actions.add_binding import BindingSpec, add_binding
+from deployments.actions.create_cluster import create_cluster
+from deployments.actions.set_target import TargetSpec, set_target
+from releases.actions.activate_policy import activate_policy
+from releases.actions.create_policy import create_policy
+from releases.actions.publish_policy import publish_policy
+from releases.actions.save_policy_version import save_policy_version
+from releases.models import Policy
+from tests import factories
+from tests.support.api_world import POLICY
+from tests.support.callers import client_of
+
+PRODUCTION = "/api/v1/projects/payments/environments/production/"
+
+
+class Site:
+    """Oskar and Ada administer the project. Production has a policy, a target and a binding."""
+
+    def __init__(self):
+        self.admin = factories.admin()
+        self.project = factories.project()
+        self.oskar = factories.member("oskar", self.project)
+        self.ada = factories.member("ada", self.project, "project-admin")
+        self.priya = factories.member("priya", self.project)
+        self.sofia = factories.member("sofia", self.project)
+        self.otto = factories.member("otto", self.project, "operator")
+        self.cluster = create_cluster("east", by=self.admin)
+        self.image = factories.version(self.project).artifact
+        activate_policy(self.production, self.policy(), by=self.admin)
+        set_target(self.production, self.target("payments"), by=self.admin)
+        self.binding = self.bind(self.production, by=self.admin)
+
+    @property
+    def production(self):
+        return self.project.environments.get(name__now_or_formerly="production")
+
+    @property
+    def staging(self):
+        return self.project.environments.get(name="staging")
+
+    def protect(self):
+        change_environment(self.production, protected=True, by=self.admin)
+
+    def policy(self, **changes):
+        policy = create_policy(name=f"policy-{Policy.objects.count()}", by=self.admin)
+        draft = save_policy_version(policy, document=POLICY | changes, by=self.admin)
+        return publish_policy(draft, by=self.admin)
+
+    def target(self, namespace):
+        return TargetSpec(executor="kubernetes", cluster=self.cluster, namespace=namespace)
+
+    def bind(self, environment, workload="api", *, by):
+        spec = BindingSpec(workload=workload, container="app")
+        return add_binding(environment, self.image, spec, by=by)
+
+    def delegation(self, absent, delegate, *, by):
+        """Announce an absence and return a function that names the delegate."""
+        now = timezone.now()
+        absence = announce_absence(
+            absent, starts_at=now, ends_at=now + timedelta(days=1), by=absent
+        )
+        membership = Membership.objects.get(project=self.project, user=absent)
+        return lambda: name_deputy(absence, membership, person=delegate, by=by)
+
+    def propose_unprotect(self, client=None):
+        """Protect production, propose to undo that, and return the proposal's API URL."""
+        self.protect()
+        response = (client or client_of(self.oskar)).patch(PRODUCTION, {"protected": False})
+        assert response.status_code == 202, response.content
+        return f"/api/v1/config-changes/{response.json()['config_change']}/"

@@ -1,0 +1,267 @@
+"""Every weakening action changes nothing until a second person approves; tightening applies at once."""
+
+from datetime import timedelta
+
+import orjson
+import pytest
+from django.apps import apps
+from django.utils import timezone
+
+from audit.models import Event
+from catalog.actions.add_identity import add_identity
+from catalog.actions.add_team_member import add_team_member
+from catalog.actions.change_environment import change_environment
+from catalog.actions.change_person import change_person
+from catalog.actions.change_project import change_project
+from catalog.actions.change_role import change_role
+from catalog.actions.create_role import create_role
+from catalog.actions.create_team import create_team
+from catalog.actions.deactivate_person import deactivate_person
+from catalog.actions.decide_config_change import approve_config_change
+from catalog.actions.end_membership import end_membership
+from catalog.actions.give_membership import give_membership
+from catalog.actions.reactivate_person import reactivate_person
+from catalog.actions.remove_identity import remove_identity
+from catalog.models import ConfigChange, Membership, Role
+from deployments.actions.archive_project import archive_project
+from deployments.actions.remove_binding import remove_binding
+from deployments.actions.rename_environment import rename_environment
+from deployments.actions.retire_environment import retire_environment
+from deployments.actions.set_target import TargetSpec, set_target
+from models_registry.actions.choose_alias import choose_alias
+from releases.actions.activate_policy import activate_policy
+from releases.actions.save_kind import save_kind
+from releases.actions.stop_trusting import stop_trusting
+from releases.actions.trust_signer import trust_signer
+from releases.forms.kinds import STARTING_DEFINITION, STARTING_EXAMPLE
+from releases.protection.policy_strength import is_at_least_as_strict
+from tests import factories
+from tests.catalog.protection.helpers import proposed
+from tests.support.api_world import POLICY
+
+GATE = POLICY["gates"][0]
+RULE = POLICY["approvals"][0]
+
+
+def snapshot():
+    """Return every row of the configuration tables, except proposals."""
+    return {
+        model._meta.label: list(model._base_manager.order_by("pk").values())
+        for app in ("catalog", "releases", "deployments", "models_registry")
+        for model in apps.get_app_config(app).get_models(include_auto_created=True)
+        if "ConfigChange" not in model.__name__
+    }
+
+
+def grant(site, slug, **fields):
+    fields = fields if "team" in fields else {"user": factories.person("olga"), **fields}
+    role = Role.objects.get(slug=slug)
+    return lambda: give_membership(site.project, role=role, **fields, by=site.admin)
+
+
+def weaker_policy(site):
+    version = site.policy(approvals=[])
+    return lambda: activate_policy(site.production, version, by=site.admin)
+
+
+def role_for_team(site):
+    return grant(site, "security", team=create_team(slug="guards", name="G", by=site.admin))
+
+
+def role_named_by_rule(site):
+    create_role(slug="board", title="B", permissions=["view_project"], by=site.admin)
+    version = site.policy(approvals=[RULE | {"roles": ["board", "security"]}])
+    activate_policy(site.production, version, by=site.admin)
+    return grant(site, "board")
+
+
+def member_of_team_with_role(site):
+    team = role_for_team(site)().team
+    return lambda: add_team_member(team, site.otto, by=site.admin)
+
+
+def member_of_team_named_by_rule(site):
+    team = create_team(slug="guards", name="G", by=site.admin)
+    version = site.policy(approvals=[RULE | {"teams": ["guards"]}])
+    activate_policy(site.production, version, by=site.admin)
+    return lambda: add_team_member(team, site.otto, by=site.admin)
+
+
+def role_definition(site):
+    role = create_role(slug="guest", title="G", permissions=["view_project"], by=site.admin)
+    grant(site, "guest")()
+    return lambda: change_role(role, permissions=["view_project", "waive_gate"], by=site.admin)
+
+
+def reactivation(site):
+    deactivate_person(site.sofia, by=site.admin)
+    return lambda: reactivate_person(site.sofia, by=site.admin)
+
+
+def identity_removed(site):
+    identity = add_identity(site.sofia, kind="scm_login", value="sm", by=site.admin)
+    return lambda: remove_identity(identity, by=site.admin)
+
+
+def identity_moved_to_bot(site):
+    factories.member("admin", site.project, "security")
+    bot = factories.service_account(site.project).user
+    return lambda: add_identity(bot, kind="email", value="me@example.org", by=site.admin)
+
+
+def email_moved_to_colleague(site):
+    factories.member("admin", site.project, "security")
+    return lambda: change_person(site.otto, email="me@example.org", by=site.admin)
+
+
+def evidence_kind(site):
+    examples = [orjson.dumps(STARTING_EXAMPLE).decode()]
+    kind = save_kind(STARTING_DEFINITION, examples=examples, by=site.admin)
+    gate = {"name": "custom", "evidence": kind.name, "expression": "evidence.critical == 0"}
+    activate_policy(site.production, site.policy(gates=[gate]), by=site.admin)
+    lenient = STARTING_DEFINITION | {"fail": False}
+    return lambda: save_kind(lenient, examples=examples, by=site.admin)
+
+
+def required_environment_renamed(site):
+    version = site.policy(requires={"verified_in": ["staging"]})
+    activate_policy(site.production, version, by=site.admin)
+    return lambda: rename_environment(site.staging, name="old", by=site.admin)
+
+
+def signer(site):
+    fields = {"name": "ci", "issuer": "https://ci.example", "identity": "release"}
+    return lambda: trust_signer(site.project, **fields, by=site.admin)
+
+
+def calling(action, subject, *args, **kwargs):
+    return lambda site: lambda: action(getattr(site, subject), *args, **kwargs, by=site.admin)
+
+
+WEAKENING = {
+    "protection": calling(change_environment, "production", protected=False),
+    "tier": calling(change_environment, "production", tier="staging"),
+    "position": calling(change_environment, "production", position=1),
+    "position of predecessor": calling(change_environment, "staging", position=9),
+    "risk tier": calling(change_project, "project", risk_tier="low"),
+    "name": calling(rename_environment, "production", name="live"),
+    "retire": calling(retire_environment, "production", reason="Unused."),
+    "archive": calling(archive_project, "project", reason="Unused."),
+    "target": calling(set_target, "production", TargetSpec(executor="manual")),
+    "alias": calling(choose_alias, "production", "other"),
+    "alias taken by staging": calling(choose_alias, "staging", "champion"),
+    "namespace shared": lambda site: (
+        lambda: set_target(site.staging, site.target("payments"), by=site.admin)
+    ),
+    "binding added": lambda site: lambda: site.bind(site.production, "worker", by=site.admin),
+    "binding removed": lambda site: (
+        lambda: remove_binding(site.production, site.binding.pk, by=site.admin)
+    ),
+    "approver": lambda site: grant(
+        site,
+        "security",
+        environments=[site.production],
+        expires_at=timezone.now() + timedelta(days=1),
+    ),
+    "administrator": lambda site: grant(site, "project-admin"),
+    "project-wide permission": lambda site: grant(site, "security", environments=[site.staging]),
+    "delegate": lambda site: site.delegation(site.sofia, site.otto, by=site.admin),
+    **{
+        prepare.__name__: prepare
+        for prepare in (
+            weaker_policy,
+            role_for_team,
+            role_named_by_rule,
+            member_of_team_with_role,
+            member_of_team_named_by_rule,
+            role_definition,
+            reactivation,
+            identity_removed,
+            identity_moved_to_bot,
+            email_moved_to_colleague,
+            evidence_kind,
+            required_environment_renamed,
+            signer,
+        )
+    },
+}
+
+
+@pytest.mark.parametrize("prepare", WEAKENING.values(), ids=WEAKENING)
+def test_weakening_change_waits_for_second_person(site, prepare):
+    action = prepare(site)
+    reviewer = factories.create_person(username="root", is_superuser=True, by=site.admin)
+    site.protect()
+    before, last_event = snapshot(), Event.objects.latest("pk").pk
+
+    change = proposed(action)
+
+    assert snapshot() == before
+    assert change.changed_fields
+    assert list(change.environments.all()) == [site.production]
+
+    assert approve_config_change(change, by=reviewer).state == "applied"
+
+    assert snapshot() != before
+    first, applied, *_, last = Event.objects.filter(pk__gt=last_event).order_by("pk")
+    assert (first.type, last.type) == (
+        "catalog.config_change_proposed",
+        "catalog.config_change_approved",
+    )
+    assert applied.facts["actor"]["id"] == site.admin.pseudonym
+    assert last.facts["actor"]["id"] == reviewer.pseudonym
+
+
+def test_tightening_and_unrelated_changes_apply_at_once(site):
+    trusted = signer(site)()
+    bot = factories.service_account(site.project).user
+    site.protect()
+    stricter = site.policy(gates=[GATE, GATE | {"name": "again"}], approval_ttl_hours=4)
+
+    activate_policy(site.production, stricter, by=site.oskar)
+    change_project(site.project, name="Pay", risk_tier="critical", by=site.oskar)
+    end_membership(Membership.objects.get(user=site.otto), by=site.oskar)
+    stop_trusting(trusted, by=site.oskar)
+    grant(site, "auditor")()
+    grant(site, "developer", environments=[site.staging])()
+    add_identity(bot, kind="email", value="bot@example.com", by=site.admin)
+    set_target(site.production, site.target("payments"), by=site.oskar)
+    set_target(site.staging, site.target("payments-staging"), by=site.oskar)
+    change_environment(site.staging, tier="testing", position=0, by=site.oskar)
+
+    assert not ConfigChange.objects.exists()
+    assert site.production.policy_activations.get(ended_at=None).policy_version == stricter
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ({"gates": []}, {}),
+        ({"gates": [GATE | {"on_fail": "warn"}]}, {}),
+        ({}, {"gates": [GATE | {"max_age_hours": 24}]}),
+        ({"approvals": [RULE]}, {"approvals": [RULE | {"required": 2}]}),
+        ({"approvals": [RULE | {"users": ["tom"]}]}, {"approvals": [RULE]}),
+        ({"approvals": []}, {}),
+        ({}, {"separation_of_duties": {"unknown_authors": "block"}}),
+        ({}, {"requires": {"verified_in": ["staging"], "soak_hours": 2}}),
+        ({"approval_ttl_hours": 48}, {"approval_ttl_hours": 24}),
+        ({"standard": {}}, {}),
+    ],
+)
+def test_policy_comparison_has_a_direction(old, new):
+    assert is_at_least_as_strict(POLICY | new, POLICY | old)
+    assert not is_at_least_as_strict(POLICY | old, POLICY | new)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"gates": [GATE | {"expression": "true"}]},
+        {"gates": [GATE | {"applies_to": {"kinds": ["model"]}}]},
+        {"emergency": {"approvals": []}},
+        {"rollback": {"approvals": []}},
+        {"future_field": True},
+    ],
+)
+def test_unknown_policy_difference_counts_as_weakening(change):
+    assert not is_at_least_as_strict(POLICY | change, POLICY)
