@@ -19,6 +19,30 @@ class CatalogEvent(EventName):
         "catalog.environment_changed",
         "{actor} changed the environment {object}: {what}.",
     )
+    ENVIRONMENT_PROTECTED = (
+        "catalog.environment_protected",
+        "{actor} turned on protection for the environment {object}.",
+    )
+    ENVIRONMENT_UNPROTECTED = (
+        "catalog.environment_unprotected",
+        "{actor} turned off protection for the environment {object}.",
+    )
+    CONFIG_CHANGE_PROPOSED = (
+        "catalog.config_change_proposed",
+        "{actor} proposed {object}: {summary}.",
+    )
+    CONFIG_CHANGE_APPROVED = (
+        "catalog.config_change_approved",
+        "{actor} approved {object}: {summary}.",
+    )
+    CONFIG_CHANGE_REJECTED = (
+        "catalog.config_change_rejected",
+        "{actor} rejected {object}: {summary}.",
+    )
+    CONFIG_CHANGE_OUTDATED = (
+        "catalog.config_change_outdated",
+        "The {object} was outdated and has not been applied: {summary}.",
+    )
     ENVIRONMENT_RETIRED = "catalog.environment_retired", "{actor} retired the environment {object}."
     ENVIRONMENT_REINSTATED = (
         "catalog.environment_reinstated",

@@ -4,6 +4,7 @@ from django.urls import URLPattern, URLResolver, path, register_converter
 
 from catalog.views import (
     absences,
+    config_changes,
     members,
     people,
     people_changes,
@@ -163,6 +164,25 @@ of_projects: list[URLPattern | URLResolver] = [
         f"{PROJECT}environments/<slug:name>/settings/",
         projects.EnvironmentSettings.as_view(),
         name="environment-settings",
+    ),
+    path(
+        f"{PROJECT}environments/<slug:name>/protection/",
+        projects.SetProtection.as_view(),
+        name="set-protection",
+    ),
+    path("config-changes/", config_changes.ConfigChangesPage.as_view(), name="config-changes"),
+    path(
+        "config-changes/<int:pk>/", config_changes.ConfigChangePage.as_view(), name="config-change"
+    ),
+    path(
+        "config-changes/<int:pk>/approve/",
+        config_changes.ApproveConfigChange.as_view(),
+        name="approve-config-change",
+    ),
+    path(
+        "config-changes/<int:pk>/reject/",
+        config_changes.RejectConfigChange.as_view(),
+        name="reject-config-change",
     ),
     path(f"{PROJECT}absences/", absences.ProjectAbsencesPage.as_view(), name="project-absences"),
     path(f"{PROJECT}absences/deputy/", absences.NameDeputy.as_view(), name="name-deputy"),

@@ -1,7 +1,5 @@
 """A name under which commits, runs and models carry a person as their author."""
 
-from django.db import transaction
-
 from audit.personal import about, name_of
 from audit.record import record
 from catalog.audit_events import CatalogEvent
@@ -10,11 +8,13 @@ from catalog.errors import AlreadyExists, InvalidInput
 from catalog.locking import locked
 from catalog.models import Identity, IdentityKind, User, UserKind
 from catalog.permissions import PortalPermission, require_portal
+from catalog.protection.access import review_identity_addition
+from catalog.protection.review import reviewed_action
 from catalog.reach import reevaluate_projects_of
 from catalog.validation import check_fields, refusing_duplicates
 
 
-@transaction.atomic(durable=True)
+@reviewed_action
 def add_identity(person: User, *, kind: str, value: str, by: User) -> Identity:
     """Note an identity. It decides who may not sign what, so nobody notes their own.
 
@@ -22,6 +22,7 @@ def add_identity(person: User, *, kind: str, value: str, by: User) -> Identity:
         NotPermitted: without the portal permission ``manage_people``, or for the own account.
         InvalidInput: a field does not fit.
         AlreadyExists: it is somebody's identity already.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     person = locked(person)
     require_portal(PortalPermission.MANAGE_PEOPLE, by)
@@ -37,6 +38,7 @@ def add_identity(person: User, *, kind: str, value: str, by: User) -> Identity:
         raise AlreadyExists(taken, fields={"value": [taken]})
     with refusing_duplicates("value", taken):
         identity.save(force_insert=True)
+    review_identity_addition(person, identity.value, by=by)
     record(
         CatalogEvent.IDENTITY_ADDED,
         subject=person,

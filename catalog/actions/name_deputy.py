@@ -1,6 +1,5 @@
 """Somebody gets a role of an absent person, for as long as they are away."""
 
-from django.db import transaction
 from django.utils import timezone
 
 from audit.personal import Personal
@@ -11,9 +10,11 @@ from catalog.errors import AlreadyExists, InvalidInput, NotPermitted, WrongMomen
 from catalog.locking import locked
 from catalog.models import Absence, Deputy, Membership, User
 from catalog.permissions import Permission, administers, require
+from catalog.protection.access import review_delegate
+from catalog.protection.review import reviewed_action
 
 
-@transaction.atomic(durable=True)
+@reviewed_action
 def name_deputy(absence: Absence, membership: Membership, *, person: User, by: User) -> Deputy:
     """Name who has the role meanwhile. It begins and ends by itself.
 
@@ -25,6 +26,7 @@ def name_deputy(absence: Absence, membership: Membership, *, person: User, by: U
         InvalidInput: not a role of the absent person, or nobody who can have it.
         AlreadyExists: the role has a deputy, or the person has it already.
         WrongMoment: the absence is over.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     project = locked(membership.project)
     absence = locked(absence)
@@ -44,6 +46,7 @@ def name_deputy(absence: Absence, membership: Membership, *, person: User, by: U
         raise AlreadyExists("This role has a deputy for this absence already.")
     made = Deputy.objects.create(absence=absence, stands_for=membership, person=person, named_by=by)
     absent = absence.person
+    review_delegate(made)
     who = f"{person.display_name} for {absent.display_name}"
     record(
         CatalogEvent.DEPUTY_NAMED,

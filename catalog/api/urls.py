@@ -2,6 +2,7 @@
 
 from django.urls import URLPattern, URLResolver, path, register_converter
 
+from catalog.api import config_changes
 from catalog.api.absences import AbsencesView, DeputiesView, EndAbsenceView
 from catalog.api.artifact_versions import (
     ArtifactVersionsView,
@@ -60,6 +61,10 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path(f"{PROJECT}service-accounts/", ServiceAccountsView.as_view()),
     path(f"{PROJECT}artifact-versions/", ArtifactVersionsView.as_view()),
     path("members/<int:pk>/", MemberView.as_view()),
+    path("config-changes/", config_changes.ConfigChangesView.as_view()),
+    path("config-changes/<int:pk>/", config_changes.ConfigChangeView.as_view()),
+    path("config-changes/<int:pk>/approve/", config_changes.ApproveConfigChangeView.as_view()),
+    path("config-changes/<int:pk>/reject/", config_changes.RejectConfigChangeView.as_view()),
     path("teams/", TeamsView.as_view()),
     path("teams/<slug:slug>/", TeamView.as_view()),
     path("teams/<slug:slug>/members/", TeamMembersView.as_view()),

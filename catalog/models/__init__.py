@@ -3,6 +3,7 @@
 from catalog.models.absence import Absence, Deputy
 from catalog.models.artifact import DIGEST, Artifact, ArtifactKind, ArtifactVersion
 from catalog.models.bar import Bar, BarredKind
+from catalog.models.config_change import ConfigChange, ConfigChangeState
 from catalog.models.history import CommitList
 from catalog.models.membership import Membership, Role, Team
 from catalog.models.project import (
@@ -32,6 +33,8 @@ __all__ = [
     "Bar",
     "BarredKind",
     "CommitList",
+    "ConfigChange",
+    "ConfigChangeState",
     "Deputy",
     "Environment",
     "EnvironmentUserObjectPermission",

@@ -113,6 +113,7 @@ class EnvironmentChangesSerializer(StrictSerializer):
 
     tier = Choice(Tier.choices, required=False)
     position = Whole(min_value=0, max_value=LAST_POSITION, required=False)
+    protected = serializers.BooleanField(required=False)
 
 
 class EnvironmentView(Endpoint):

@@ -1,18 +1,17 @@
 """Which alias the portal sets in MLflow when a model version was verified in an environment."""
 
-from django.db import transaction
-
 from audit.record import record
 from catalog.locking import locked
 from catalog.models import Environment, User
 from catalog.permissions import Permission, require
+from catalog.protection.review import require_second_person, reviewed_action
 from catalog.validation import check_fields
-from models_registry.aliases import end_unasked
+from models_registry.aliases import alias_of, end_unasked
 from models_registry.audit_events import ModelEvent
 from models_registry.models import AliasOrder, EnvironmentAlias
 
 
-@transaction.atomic(durable=True)
+@reviewed_action
 def choose_alias(environment: Environment, alias: str, *, by: User) -> EnvironmentAlias:
     """Choose the alias; empty for none. Aliases that were set before stay as they are in MLflow.
 
@@ -21,6 +20,7 @@ def choose_alias(environment: Environment, alias: str, *, by: User) -> Environme
     Raises:
         NotPermitted: without ``manage_project``.
         InvalidInput: MLflow takes no such alias.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     environment = locked(environment)
     require(Permission.MANAGE_PROJECT, by, environment.project)
@@ -30,6 +30,19 @@ def choose_alias(environment: Environment, alias: str, *, by: User) -> Environme
     row = row or EnvironmentAlias(environment=environment)
     row.alias = alias
     check_fields(row, "alias")
+    protected = environment.project.environments.protected()
+    if affected := [
+        other for other in protected if other == environment or (alias and alias_of(other) == alias)
+    ]:
+        # Whatever loads a model by this alias serves what the environment deploys.
+        require_second_person(
+            summary=f"Change the model alias of {environment}",
+            before={"alias": alias_of(environment)},
+            after={"alias": alias},
+            permission=Permission.MANAGE_PROJECT,
+            project=environment.project,
+            environments=affected,
+        )
     row.save()
     record(ModelEvent.ALIAS_CHOSEN, subject=environment, by=by, alias=alias or "none")
     orders = AliasOrder.objects.idle().filter(environment=environment).exclude(alias=alias)

@@ -20,6 +20,7 @@ from rest_framework.response import Response
 from audit.errors import NotRecordable
 from audit.restored import RestoredFromBackup
 from catalog import errors as catalog
+from catalog.protection.errors import ApprovalRequired
 from portal.api.renderers import dumps
 from releases import errors as releases
 
@@ -28,6 +29,7 @@ log = structlog.get_logger(__name__)
 CONTENT_TYPE = "application/problem+json"
 
 STATUS_OF: dict[type[catalog.DomainError], HTTPStatus] = {
+    ApprovalRequired: HTTPStatus.ACCEPTED,
     catalog.InvalidInput: HTTPStatus.BAD_REQUEST,
     catalog.NotPermitted: HTTPStatus.FORBIDDEN,
     catalog.NotFound: HTTPStatus.NOT_FOUND,
@@ -117,6 +119,8 @@ def exception_handler(error: Exception, _context: Mapping[str, Any]) -> Response
         error = drf.NotFound(NOT_FOUND)
     elif isinstance(error, PermissionDenied):
         error = drf.PermissionDenied()
+    if isinstance(error, ApprovalRequired):
+        return Response({**error.extra, "detail": error.sentence}, status=status_of(type(error)))
     if isinstance(error, catalog.DomainError):
         status = status_of(type(error))
         problem = document(

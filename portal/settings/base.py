@@ -397,6 +397,8 @@ STREAMING_ALARM_DEAD_LETTERS = env_int("STREAMING_ALARM_DEAD_LETTERS", default=1
 STATEMENT_TARGET = "deployments.statement.target_of"
 # What is and was in an environment: what a release would replace, the champion of a comparison, soak.
 DEPLOYED = "deployments.present"
+# The freezes, windows and policies that depend on an environment's settings.
+ENVIRONMENT_RULES = "releases.protection.rules"
 TARGET_OBSTACLES = "deployments.obstacles.obstacles_of"
 # What Gatehouse may POST to besides public addresses (webhook executors inside the network).
 OUTGOING_ALLOWED_HOSTS = env_list("OUTGOING_ALLOWED_HOSTS")

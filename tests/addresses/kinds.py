@@ -69,6 +69,9 @@ api/v1/change-requests/<api_number:number>/waivers/
 api/v1/change-requests/<api_number:number>/withdraw/
 api/v1/change-windows/<int:pk>/
 api/v1/change-windows/<int:pk>/lift/
+api/v1/config-changes/<int:pk>/
+api/v1/config-changes/<int:pk>/approve/
+api/v1/config-changes/<int:pk>/reject/
 api/v1/deployments/<int:pk>/
 api/v1/deployments/<int:pk>/attest/
 api/v1/evidence/<int:pk>/
@@ -177,6 +180,9 @@ change-requests/<change_request:number>/reject/
 change-requests/<change_request:number>/review/
 change-requests/<change_request:number>/waive/
 change-requests/<change_request:number>/withdraw/
+config-changes/<int:pk>/
+config-changes/<int:pk>/approve/
+config-changes/<int:pk>/reject/
 evidence/<int:pk>/raw/
 findings/<int:pk>/
 findings/<int:pk>/accept/
@@ -215,6 +221,7 @@ projects/<slug:slug>/environments/<slug:name>/retire/
 projects/<slug:slug>/archive/
 projects/<slug:slug>/unarchive/
 projects/<slug:slug>/environments/<slug:name>/policy/
+projects/<slug:slug>/environments/<slug:name>/protection/
 projects/<slug:slug>/environments/<slug:name>/settings/
 projects/<slug:slug>/environments/<slug:name>/rollback/
 projects/<slug:slug>/environments/<slug:name>/seen/
@@ -402,6 +409,8 @@ api/v1/change-requests/
 api/v1/change-windows/
 api/v1/clusters/
 api/v1/clusters/<slug:name>/
+api/v1/config-changes/
+config-changes/
 api/v1/data/states/
 api/v1/evidence-kinds/
 api/v1/data/uses/

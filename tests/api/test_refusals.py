@@ -33,6 +33,12 @@ IN_PROJECT = {
         "projects/payments/environments/staging/",
         {"tier": "testing"},
     ),
+    "config_changes_approve": (
+        "POST",
+        "config-changes/{config_change}/approve/",
+        {"comment": "ok"},
+    ),
+    "config_changes_reject": ("POST", "config-changes/{config_change}/reject/", {"comment": "no"}),
     "members_create": ("POST", "projects/payments/members/", {"user": "olga", "role": "viewer"}),
     "members_end": ("DELETE", "members/{membership}/", None),
     "service_accounts_create": ("POST", "projects/payments/service-accounts/", {"username": "bot"}),
