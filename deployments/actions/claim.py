@@ -71,9 +71,6 @@ def start_if_cleared(
         clearance: checked since it was locked.
         holder: the worker that takes the lease. Without one, any worker continues the deployment.
     """
-    if clearance.is_final:
-        nudge_reevaluation(change_request.number)  # which expires it
-        return None
     if clearance.blocked_by is not None:
         _wake(clearance.blocked_by)
         return None
@@ -81,6 +78,7 @@ def start_if_cleared(
         nudge_next(change_request.environment_id)
         return None
     if not clearance.granted:
+        nudge_reevaluation(change_request.number)  # which expires it
         return None
     work = _begin(change_request, holder)
     if is_deployed_manually(change_request):

@@ -35,11 +35,19 @@ TRIES = 6
 LONGEST_PAUSE = 30.0
 HOLD = 25
 """Seconds that the portal holds a call for the verdict."""
+MAX_GATE_PAUSE = 10.0
+"""Seconds between two calls to the gate, at most."""
 RENEW_BEFORE = 180
 """Seconds before the end of a token that the CI's identity was exchanged for."""
 FROM_THE_BEGINNING = "0" * 40
 MOST_COMMITS = 200
 """People read them; more would be skipped."""
+
+UNFINISHED = (
+    "deploying", "verifying", "queued", "scheduled", "approved", "awaiting_approval", "checking",
+    "submitted", "blocked",
+)  # fmt: skip
+"""States of a change request, the most advanced first."""
 
 IDENTIFYING = (
     "repository_id", "repository_owner_id", "project_id", "namespace_id", "oidc.circleci.com/org-id",
@@ -551,7 +559,7 @@ class Ci:
     """Where a CI says what it builds; names in braces are its variables."""
 
     def __init__(
-        self, name: str, marker: str, *, tag: str, commit: str, home: str, build: str
+        self, name: str, marker: str, *, tag: str, commit: str, home: str, build: str, run: str
     ) -> None:
         self.name = name
         self.marker = marker
@@ -559,23 +567,24 @@ class Ci:
         self.commit = commit
         self.home = home
         self.build = build
+        self.run = run
 
 
 KNOWN_CIS = (
-    Ci("GitHub Actions", "GITHUB_ACTIONS", tag="{GITHUB_REF}", commit="{GITHUB_SHA}",
+    Ci("GitHub Actions", "GITHUB_ACTIONS", tag="{GITHUB_REF}", commit="{GITHUB_SHA}", run="{GITHUB_RUN_ID}",
        home="{GITHUB_SERVER_URL}/{GITHUB_REPOSITORY}",
        build="{GITHUB_SERVER_URL}/{GITHUB_REPOSITORY}/actions/runs/{GITHUB_RUN_ID}"),
     Ci("GitLab", "GITLAB_CI", tag="refs/tags/{CI_COMMIT_TAG}", commit="{CI_COMMIT_SHA}",
-       home="{CI_PROJECT_URL}", build="{CI_PIPELINE_URL}"),
+       home="{CI_PROJECT_URL}", build="{CI_PIPELINE_URL}", run="{CI_PIPELINE_ID}"),
     Ci("CircleCI", "CIRCLECI", tag="refs/tags/{CIRCLE_TAG}", commit="{CIRCLE_SHA1}",
-       home="{CIRCLE_REPOSITORY_URL}", build="{CIRCLE_BUILD_URL}"),
+       home="{CIRCLE_REPOSITORY_URL}", build="{CIRCLE_BUILD_URL}", run="{CIRCLE_WORKFLOW_ID}"),
     Ci("Buildkite", "BUILDKITE", tag="refs/tags/{BUILDKITE_TAG}", commit="{BUILDKITE_COMMIT}",
-       home="{BUILDKITE_REPO}", build="{BUILDKITE_BUILD_URL}"),
+       home="{BUILDKITE_REPO}", build="{BUILDKITE_BUILD_URL}", run="{BUILDKITE_BUILD_ID}"),
     Ci("Azure Pipelines", "TF_BUILD", tag="{BUILD_SOURCEBRANCH}", commit="{BUILD_SOURCEVERSION}",
-       home="{BUILD_REPOSITORY_URI}",
+       home="{BUILD_REPOSITORY_URI}", run="{BUILD_BUILDID}",
        build="{SYSTEM_COLLECTIONURI}{SYSTEM_TEAMPROJECT}/_build/results?buildId={BUILD_BUILDID}"),
     Ci("Jenkins", "JENKINS_URL", tag="refs/tags/{TAG_NAME}", commit="{GIT_COMMIT}",
-       home="{GIT_URL}", build="{BUILD_URL}"),
+       home="{GIT_URL}", build="{BUILD_URL}", run="{BUILD_TAG}"),
 )  # fmt: skip
 
 
@@ -589,7 +598,7 @@ def filled(template: str) -> str:
 
 def this_ci() -> Ci:
     """Return the CI that runs this job, or one that knows nothing."""
-    nobody = Ci("no CI that is known here", "", tag="", commit="", home="", build="")
+    nobody = Ci("no CI that is known here", "", tag="", commit="", home="", build="", run="")
     return next((ci for ci in KNOWN_CIS if os.environ.get(ci.marker)), nobody)
 
 
@@ -706,6 +715,13 @@ def version_of(settings: argparse.Namespace) -> str:
     if not commit:
         raise Stop(WRONG_USE, "Name the version: --version or GATEHOUSE_VERSION.")
     return commit[:12]
+
+
+def run_id(settings: argparse.Namespace) -> str:
+    """Return the id of this pipeline run. Outside a known CI, one shell or script is one run."""
+    from socket import gethostname
+
+    return str(settings.run or filled(this_ci().run) or f"{gethostname()}-{os.getppid()}")[-120:]
 
 
 def files_named(patterns: Sequence[str]) -> list[str]:
@@ -1003,6 +1019,8 @@ def ask_for(portal: Portal, release: int | str, settings: argparse.Namespace) ->
 
 def follow(portal: Portal, number: int, settings: argparse.Namespace) -> int:
     """Wait for the verdict and return the exit status; a reason is printed when it is a new one."""
+    if settings.wait_for == "clearance":
+        return wait_for_clearance(portal, number, settings)
     until = time.monotonic() + settings.timeout
     said: set[str] = set()
     known, verdict = "", {}
@@ -1026,6 +1044,43 @@ def follow(portal: Portal, number: int, settings: argparse.Namespace) -> int:
         if status != PENDING or time.monotonic() >= until:
             return status
         time.sleep(seconds_in(answer.headers.get("retry-after")))
+
+
+def checked_out_commit() -> dict[str, str]:
+    """Return the commit and its repository, or nothing unless both are known."""
+    checkout = Checkout()
+    source = {"commit": checkout.commit, "repository": checkout.home()}
+    return source if all(source.values()) else {}
+
+
+def wait_for_clearance(portal: Portal, number: int, settings: argparse.Namespace) -> int:
+    """Ask the environment's gate until it clears this run, which uses up the approval."""
+    until = time.monotonic() + settings.timeout
+    request = portal.get(f"change-requests/{number}/")
+    gate = f"projects/{request['project']}/environments/{request['environment']}/gate/"
+    body = {"run": run_id(settings), "change_request": f"CR-{number}", **checked_out_commit()}
+    summary, pause = "", 1.0
+    while True:
+        try:
+            answer = portal.post(gate, body)
+            verdict = portal.get(f"change-requests/{number}/verdict/")
+        except Stop as stop:
+            if stop.status != NOT_TOLD or time.monotonic() >= until:
+                raise
+            portal.voice.warn(f"{stop.sentence} Asking again.")
+            continue
+        portal.voice.result.update(verdict, clearance=answer["decision"], run=body["run"])
+        if answer["summary"] != summary:
+            summary = answer["summary"]
+            portal.voice.say(summary)
+        if answer["decision"] != "pending":
+            return YES if answer["decision"] == "approved" else NO
+        if meaning_of(verdict, settings) == NO:
+            return NO
+        if (left := until - time.monotonic()) <= 0:
+            return PENDING
+        time.sleep(min(pause, left))
+        pause = min(2 * pause, MAX_GATE_PAUSE)
 
 
 def tell(voice: Voice, verdict: Mapping[str, Any], said: set[str]) -> set[str]:
@@ -1167,22 +1222,42 @@ def do_ship(portal: Portal, settings: argparse.Namespace) -> int:
 def do_wait(portal: Portal, settings: argparse.Namespace) -> int:
     """Wait for the verdict about a change request."""
     named = settings.change_request or os.environ.get("GATEHOUSE_CHANGE_REQUEST")
-    if named:
-        number = number_of(named)
-    else:
-        version = version_of(settings)
-        newest = portal.get(f"{portal.project}change-requests/", release=version)["results"]
-        if not newest:
-            raise Stop(
-                WRONG_USE, f"Nobody asked for an environment for {version}: run gatehouse request."
-            )
-        number = newest[0]["number"]
+    number = number_of(named) if named else find_request(portal, version_of(settings))
     hand_on(portal, number, settings)
     return follow(portal, number, settings)
 
 
+def find_request(portal: Portal, version: str) -> int:
+    """Return the release's only open change request, or its newest if all have ended."""
+    requests = list(portal.pages(f"{portal.project}change-requests/", release=version))
+    if not requests:
+        raise Stop(WRONG_USE, f"Release {version} has no change request. Run gatehouse request.")
+    unfinished = [request for request in requests if request["state"] in UNFINISHED]
+    if len(unfinished) > 1:
+        names = ", ".join(f"CR-{cr['number']} ({cr['environment']})" for cr in unfinished)
+        raise Stop(
+            WRONG_USE,
+            f"Release {version} has several open change requests: {names}. Name one, for example "
+            f"gatehouse wait CR-{unfinished[0]['number']}.",
+        )
+    return int((unfinished or requests)[0]["number"])
+
+
+def do_finish(portal: Portal, settings: argparse.Namespace) -> int:
+    """Report how the deployment ended that this run was cleared for."""
+    body = {"run": run_id(settings), "result": settings.result, "comment": settings.comment}
+    if settings.result == "failed" and not settings.comment:
+        body["comment"] = f"See {filled(this_ci().build) or 'the log of the pipeline'}."
+    deployment = portal.post(
+        f"{portal.project}environments/{settings.environment}/gate/result/", body
+    )
+    portal.voice.result = deployment
+    portal.voice.say(f"CR-{deployment['change_request']}: the deployment {deployment['state']}.")
+    return YES
+
+
 def do_check(portal: Portal, settings: argparse.Namespace) -> int:
-    """Ask whether the gates would let a release through; nothing is created."""
+    """Check whether a release would pass the gates, and list freezes and locks; nothing is created."""
     body = {"release": version_of(settings), "environment": settings.environment}
     try:
         found = portal.post(f"{portal.project}check/", body)
@@ -1196,6 +1271,8 @@ def do_check(portal: Portal, settings: argparse.Namespace) -> int:
     for gate in found.get("gates", ()):
         if gate["outcome"] not in ("pass", "waived"):
             portal.voice.item(f"{gate['name']}: {gate['detail']} {gate.get('satisfied_by', '')}")
+    for reason in found.get("may_begin", {}).get("reasons", ()):
+        portal.voice.item(f"It could not start now: {reason}")
     for rule in found.get("rules", ()):
         people = (
             ", ".join(person["name"] for person in rule.get("eligible", ())) or "nobody at present"
@@ -1220,31 +1297,30 @@ def do_verify(portal: Portal, settings: argparse.Namespace) -> int:
     by = next(
         (each["change_request"] for each in now["should_run"] if each["digest"] == digest), None
     )
-    is_pending = False
+    reasons = []
     if by is None:
-        by, is_pending = on_its_way(portal, there, digest)
-    if by is None:
-        raise Stop(NO, f"Nothing that is approved for {there} has {digest}.")
-    portal.voice.result.update(approved=not is_pending, change_request=by)
+        by = find_request_with(portal, there, digest)
+        if by is None:
+            raise Stop(NO, f"Nothing that is approved for {there} has {digest}.")
+        reasons = portal.get(f"change-requests/{by}/clearance/")["reasons"]
+    portal.voice.result.update(approved=not reasons, change_request=by)
     portal.voice.say(
-        f"CR-{by} {'asks for it and may not begin yet' if is_pending else 'approves it'} on {there}."
+        f"CR-{by} {'asks for it and may not begin yet' if reasons else 'approves it'} on {there}."
     )
-    return PENDING if is_pending else YES
+    for reason in reasons:
+        portal.voice.item(reason)
+    return PENDING if reasons else YES
 
 
-def on_its_way(portal: Portal, environment: str, digest: str) -> tuple[int | None, bool]:
-    """Return the request that brings the digest there, and whether it still waits for something."""
-    begun = ("queued", "deploying", "verifying")
-    waiting = ("submitted", "checking", "awaiting_approval", "approved", "scheduled")
-    for states in (begun, waiting):
-        for state in states:
-            for each in portal.pages(
-                f"{portal.project}change-requests/", environment=environment, state=state
-            ):
-                release = portal.get(f"releases/{each['release']['id']}/")
-                if any(item["digest"] == digest for item in release["items"]):
-                    return int(each["number"]), states is waiting
-    return None, False
+def find_request_with(portal: Portal, environment: str, digest: str) -> int | None:
+    """Return the most advanced request that is not blocked and brings the digest to the environment."""
+    path = f"{portal.project}change-requests/"
+    for state in UNFINISHED[:-1]:
+        for request in reversed(list(portal.pages(path, environment=environment, state=state))):
+            release = portal.get(f"releases/{request['release']['id']}/")
+            if any(item["digest"] == digest for item in release["items"]):
+                return int(request["number"])
+    return None
 
 
 def do_status(portal: Portal, settings: argparse.Namespace) -> int:
@@ -1402,10 +1478,15 @@ def about_requests(parser: argparse.ArgumentParser) -> None:
     either.add_argument("--hold", type=approval_job, help=help_text, metavar="JOB")
 
 
+RUN_HELP = "id of this pipeline run, which uses up the approval; default: the CI's own"
+
+
 def about_waiting(parser: argparse.ArgumentParser) -> None:
     """Add what can be said about the wait for a verdict."""
-    ends = ("deployed", "approved")
-    parser.add_argument("--for", dest="wait_for", choices=ends, default="deployed")
+    ends = ("deployed", "approved", "clearance")
+    help_text = "use clearance if this pipeline deploys: approved is also true during a freeze"
+    parser.add_argument("--for", dest="wait_for", choices=ends, default="deployed", help=help_text)
+    texts(parser, run=RUN_HELP)
     parser.add_argument("--timeout", type=duration, default=3600.0, help="90, 30m or 2h; 1h")
     more = "go on waiting while a gate blocks, such as for a report of another job"
     parser.add_argument("--through-blocks", action="store_true", help=more)
@@ -1457,6 +1538,13 @@ def of_wait(parser: argparse.ArgumentParser) -> None:
     about_waiting(parser)
 
 
+def of_finish(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of finish."""
+    parser.add_argument("environment", type=given)
+    parser.add_argument("--result", choices=("succeeded", "failed"), required=True)
+    texts(parser, comment="details, such as why it failed", run=RUN_HELP)
+
+
 def of_verify(parser: argparse.ArgumentParser) -> None:
     """Add the words of verify."""
     parser.add_argument("what", type=given, metavar="IMAGE@DIGEST|FILE")
@@ -1501,6 +1589,7 @@ COMMANDS: dict[str, tuple[Callable[[Portal, argparse.Namespace], int], Any]] = {
     "request": (do_request, of_request),
     "ship": (do_ship, of_ship),
     "wait": (do_wait, of_wait),
+    "finish": (do_finish, of_finish),
     "check": (do_check, of_environment),
     "verify": (do_verify, of_verify),
     "status": (do_status, of_environment),

@@ -7,6 +7,7 @@ from django.utils import timezone
 
 from releases.clearance.turn import describe_blocker, find_blocker
 from releases.evaluation import Evaluation, evaluate
+from releases.history.superseding import find_superseding
 from releases.models import ChangeRequest
 from releases.rows import in_words
 from releases.states import BEGUN, FINAL, OPEN, ChangeRequestState
@@ -51,6 +52,8 @@ def check_clearance(change_request: ChangeRequest, *, is_retry: bool = False) ->
         return Clearance((ended,), is_final=True)
     if state in OPEN and change_request.expires_at and change_request.expires_at <= now:
         return Clearance((f"{label} has expired. Submit a new change request.",), is_final=True)
+    if state in OPEN and (newer := find_superseding(change_request)):
+        return Clearance((f"{label} is superseded by {newer}.",), is_final=True)
 
     evaluation = evaluate(change_request, at=now)
     reasons = [*evaluation.blocking, *evaluation.start.reasons]

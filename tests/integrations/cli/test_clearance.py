@@ -1,0 +1,60 @@
+"""The client gets "deploy now" from the portal's clearance check."""
+
+import json
+
+import pytest
+
+from deployments.actions.set_target import TargetSpec, set_target
+from releases.actions.approve import approve
+from releases.actions.lift_period import lift_period
+from releases.models import ChangeRequest
+from tests import factories
+from tests.deployment_gates.test_clearance import freeze
+from tests.integrations.cli.test_client import API, checkout, git, run, shipped
+
+__all__ = ["checkout", "run"]
+
+pytestmark = pytest.mark.django_db(transaction=True)
+
+GITLAB = {"GITLAB_CI": "true", "CI_PIPELINE_ID": "36"}
+
+
+def test_pipeline_waits_for_clearance_deploys_and_reports(run, world, checkout):
+    staging = world.project.environments.get(name="staging")
+    set_target(staging, TargetSpec(executor="manual"), by=factories.admin())
+    git(checkout, "remote", "add", "origin", "git@git.example.com:acme/payments.git")
+    shipped(run)
+    request = ChangeRequest.objects.get()
+    for name in ("priya", "sofia"):
+        approve(request.pk, statement_digest=request.statement.digest, by=factories.person(name))
+    wait = ("wait", "--for", "clearance", "--timeout", "0")
+
+    period = freeze()
+    verified = run("verify", API, "--environment", "staging")
+    assert (verified.returncode, "Year end" in verified.stdout) == (8, True), verified.stderr
+    checked = run("check", "staging")
+    assert (checked.returncode, "Year end" in checked.stdout) == (0, True), checked.stderr
+    frozen = run(*wait, **GITLAB)
+    assert (frozen.returncode, "Year end" in frozen.stdout) == (8, True), frozen.stderr
+    assert run("wait", "--for", "approved").returncode == 0
+
+    lift_period(period, reason="Done.", by=factories.admin())
+    cleared = json.loads(run(*wait, "--output", "json", **GITLAB).stdout)
+    assert (cleared["exit_status"], cleared["clearance"], cleared["run"]) == (0, "approved", "36")
+    assert run("verify", API, "--environment", "staging").returncode == 0
+    assert run(*wait, "--run", "37").returncode == 1
+    assert run("finish", "staging", "--result", "succeeded", "--run", "37").returncode == 4
+    assert run("finish", "staging", "--result", "succeeded", **GITLAB).returncode == 0
+    assert ChangeRequest.objects.get().state == "deployed"
+
+
+def test_wait_without_a_number_does_not_guess(run):
+    shipped(run)
+    run("request", "production")
+    production, staging = ChangeRequest.objects.all()
+    ambiguous = run("wait", "--timeout", "0")
+    assert ambiguous.returncode == 2
+    assert f"{production.label} (production), {staging.label} (staging)" in ambiguous.stderr
+    run("withdraw", production.label)
+    only = run("wait", "--timeout", "0")
+    assert (only.returncode, staging.label in only.stdout) == (8, True)
