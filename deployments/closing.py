@@ -7,6 +7,7 @@ from django.db.models import Q
 from catalog.errors import WrongMoment
 from catalog.models import Environment, Project
 from deployments.findings.writing import close_finding
+from deployments.status.observation import end_observation
 from models_registry.models import Finding, RetrainingRequest
 from releases.models import ChangeRequest
 from releases.states import UNDER_WAY
@@ -40,6 +41,8 @@ def refuse_under_way(environments: Collection[Environment], project: Project | N
 
 
 def forget_findings(environments: Collection[Environment], why: str) -> None:
-    """Close what was found there: nobody looks at what runs there any more."""
+    """Close what was found there and end the observation: nobody looks at what runs there any more."""
     for finding in Finding.objects.unsettled().filter(environment__in=environments, model=None):
         close_finding(finding, why)
+    for environment in environments:
+        end_observation(environment, reason=why)

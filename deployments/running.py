@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 
 from catalog.models import ArtifactKind, Environment
 from catalog.statement import rows_of
+from deployments.status.verification import MODEL_VERIFICATION_SQL, Verification
 
 LEFT_IN_DOUBT: Final = """(bad.state IN ('failed', 'errored') AND EXISTS (
     SELECT FROM deployments_deploymentstep s
@@ -47,7 +48,8 @@ SELECT d.id, d.environment_id, d.finished_at, d.change_request_id, r.version, r.
         SELECT b.digest FROM catalog_bar b
         WHERE b.lifted_at IS NULL AND b.digest IN (v.digest, r.content_digest)
           AND (b.everywhere OR b.project_id = r.project_id)
-    )
+    ),
+    {MODEL_VERIFICATION_SQL}, v.uri
 FROM unnest(%(environments)s::bigint[]) AS place (id)
 CROSS JOIN LATERAL (
     SELECT * FROM (
@@ -110,6 +112,9 @@ class _Item(NamedTuple):
     """Whether the deployment succeeded; else it left nobody knows what there."""
     barred: list[str]
     """Its digest and that of the release, as far as they are barred now."""
+    if_compared: str
+    """The ``Verification`` that a comparison of its workload amounts to."""
+    uri: str
 
     @property
     def is_carried(self) -> bool:
@@ -144,7 +149,10 @@ class Running:
     number: int
     verified: bool
     """Whether what runs was compared: an image by its digest, a model by its address and digest; and nothing
-    has happened since after which nobody can tell."""
+    has happened since after which nobody can tell. For what that comparison proves, see ``verification``."""
+    verification: Verification
+    """What pages and the API may claim."""
+    uri: str
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -184,6 +192,21 @@ class Now:
     def by_artifact(self) -> dict[str, Running]:
         """What runs, by the artifact's name."""
         return {each.artifact: each for each in self.runs}
+
+    @property
+    def applied(self) -> list[Running]:
+        """The approved artifacts that were deployed."""
+        return [run for run in self.runs if run.verification != Verification.NOT_APPLIED]
+
+    @property
+    def not_applied(self) -> list[Running]:
+        """The artifacts of the latest release that the target had no binding for."""
+        return [run for run in self.runs if run.verification == Verification.NOT_APPLIED]
+
+    @property
+    def all_compared(self) -> bool:
+        """Whether every approved artifact was deployed and compared by digest."""
+        return {run.verification for run in self.runs} == {Verification.COMPARED}
 
 
 NOTHING: Final = Now()
@@ -300,6 +323,7 @@ def _newest_of_each(items: Sequence[_Item], doubts: Sequence[Doubt]) -> Iterator
         if item.artifact is None or item.artifact in seen or left_alone:
             continue
         seen.add(item.artifact)
+        verified = item.was_verified and item.is_carried and item.artifact not in doubted
         yield Running(
             artifact=item.artifact,
             kind=item.kind,
@@ -308,5 +332,13 @@ def _newest_of_each(items: Sequence[_Item], doubts: Sequence[Doubt]) -> Iterator
             digest=item.digest,
             release=item.release,
             number=item.number,
-            verified=item.was_verified and item.is_carried and item.artifact not in doubted,
+            verified=verified,
+            verification=_verification(item, is_compared=verified),
+            uri=item.uri,
         )
+
+
+def _verification(item: _Item, *, is_compared: bool) -> Verification:
+    if item.was_left_alone:
+        return Verification.NOT_APPLIED
+    return Verification(item.if_compared) if is_compared else Verification.NOT_COMPARED

@@ -17,6 +17,7 @@ from models_registry.clients.port import ModelRegistry, RegistryError, StoredVer
 from models_registry.digesting import digest_of_files, read_files
 from models_registry.identity import difference, name_now
 from models_registry.models import DigestBasis, ModelVersion
+from models_registry.models.version import UNREADABLE_FILES
 from models_registry.work import RENEW_SECONDS, connect
 
 FRESH: Final = timedelta(minutes=1)
@@ -53,14 +54,19 @@ def _look(client: ModelRegistry, version: ModelVersion) -> str:
 
 
 def _other_files(client: ModelRegistry, version: ModelVersion, name: str) -> str:
-    """Read the files once more: a source can be written over, and MLflow does not notice."""
+    """Read the files once more: a source can be written over or deleted, and MLflow does not notice."""
     if version.digest_basis != DigestBasis.FILES or version.artifact_version is None:
         return ""
     stored = StoredVersion(
         name, version.number, version.download_uri, version.run_id, version.mlflow_model_id
     )
-    files = read_files(client, stored, tell=_renewing(version)).files
-    if files is None or digest_of_files(files) == version.artifact_version.digest:
+    try:
+        read = read_files(client, stored, tell=_renewing(version))
+    except RegistryError as error:  # MLflow knows the version, but its artifact store fails
+        return f"{UNREADABLE_FILES} {version}. {error.sentence}"
+    if (files := read.files) is None:
+        return f"{UNREADABLE_FILES} {version}. {read.sentence}"
+    if digest_of_files(files) == version.artifact_version.digest:
         return ""
     return (
         f"The files of {version} were changed since it was taken in: their digest is "

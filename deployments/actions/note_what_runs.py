@@ -14,6 +14,7 @@ from deployments.findings.waiting import Waiting
 from deployments.models import Snapshot, Target
 from deployments.observation.mirror import Sighting
 from deployments.observation.seen import Image
+from deployments.status.observation import watched_location
 
 MOST_TOLD = 3
 """Changes that an event names; the others it counts."""
@@ -32,6 +33,9 @@ def note_what_runs(
         The snapshot, if one was taken.
     """
     environment = locked(target.environment)
+    current = Target.objects.filter(pk=target.pk).first()
+    if environment.retired_at or watched_location(current) != watched_location(target):
+        return None  # observed before the target changed
     taken = _take(environment, sighting)
     if sighting.observation is not None:
         keep_findings(environment, target, sighting.observation, waiting or Waiting())

@@ -22,6 +22,7 @@ from deployments.findings.present import findings_in
 from deployments.observation.present import Seen, compared, seen_in
 from deployments.rolling_back import pin_of
 from deployments.running import Now, Running, runs_in
+from deployments.status.verification import Verification
 from releases.api.change_request_documents import MayBeginSerializer
 from releases.api.locks import LockSerializer
 from releases.calendar.environment_calendar import calendar_of
@@ -39,6 +40,16 @@ class RunningSerializer(serializers.Serializer[Any]):
     digest = serializers.CharField()
     release = serializers.CharField()
     change_request = serializers.IntegerField()
+
+
+class ArtifactVerificationSerializer(serializers.Serializer[Any]):
+    """How far an approved artifact was deployed and verified."""
+
+    artifact = serializers.CharField()
+    status = serializers.ChoiceField(Verification.choices, source="verification.value")
+    reason = serializers.CharField(
+        source="verification.reason", help_text="Empty if it was compared by digest."
+    )
 
 
 class BarOnSerializer(serializers.Serializer[Any]):
@@ -83,8 +94,8 @@ class PinnedSerializer(serializers.Serializer[Any]):
 class EnvironmentNowSerializer(EnvironmentSerializer):
     """An environment now.
 
-    ``should_run`` is what was approved and carried out last; ``runs`` are those of them whose digest was
-    compared with the running pods when they were carried out, and about which there is no doubt since.
+    ``should_run`` is the approved state. ``runs`` lists the artifacts of it that were applied and verified
+    at deployment time, with no doubt since. ``verification`` gives the status of each, and the reason.
     """
 
     release = serializers.CharField(allow_null=True, help_text="The one that was put there last.")
@@ -92,6 +103,7 @@ class EnvironmentNowSerializer(EnvironmentSerializer):
     since = serializers.DateTimeField(allow_null=True)
     should_run = RunningSerializer(many=True)
     runs = RunningSerializer(many=True)
+    verification = ArtifactVerificationSerializer(many=True)
     barred = BarOnSerializer(
         many=True, help_text="What runs there, or should, and was found to be bad."
     )
@@ -157,7 +169,8 @@ def _now(environment: Environment) -> dict[str, Any]:
         "change_request": now.number,
         "since": now.since,
         "should_run": _documents(now.runs),
-        "runs": _documents(each for each in now.runs if each.verified),
+        "runs": _documents(each for each in now.runs if each.verification.is_verified),
+        "verification": ArtifactVerificationSerializer(now.runs, many=True).data,
         "barred": BarOnSerializer(barred_in([(environment, now)])[environment.pk], many=True).data,
         "may_begin": _may_begin(environment, at),
         "lock": LockSerializer(standing_lock).data if (standing_lock := lock.first()) else None,

@@ -69,6 +69,8 @@ class EnvironmentPage(EnvironmentPart):
         may_submit = self._may(Permission.SUBMIT_CHANGE)
         may_deploy = self._may(Permission.DEPLOY)
         reached, policy = self._reached(), self._policy()
+        timeline = Timeline.load(environment.pk) if may_submit else Timeline(())
+        targets = {target.release_id for target in timeline.rollback_targets()}
         return {
             **super().context(),
             "missing": []
@@ -78,7 +80,7 @@ class EnvironmentPage(EnvironmentPart):
             "barred": barred,
             **self._seen(now),
             "pinned": pinned,
-            "way_back": way_back(Timeline.load(environment.pk)) if may_submit else None,
+            "way_back": way_back(timeline),
             "back_form": ReasonForm(auto_id="id_back_%s"),
             "unpin_form": ReasonForm(auto_id="id_unpin_%s"),
             "may_deploy": may_deploy,
@@ -86,7 +88,7 @@ class EnvironmentPage(EnvironmentPart):
             **reached,
             **self._held_by(may_lock=may_deploy),
             "policy": policy,
-            "past": [self._attempt(each, now.release_id, may_submit=may_submit) for each in past],
+            "past": [self._attempt(each, targets) for each in past],
             "waiting": [row_of(each, ask=held_up_by(each), with_risk=False) for each in waiting],
             "may_submit": may_submit,
             "may_audit": self.permissions.may(Permission.VIEW_AUDIT),
@@ -229,11 +231,11 @@ class EnvironmentPage(EnvironmentPart):
         page = reverse("releases:new-change-request", args=[self.project.slug])
         return f"{page}?release={now.release_id}&environment={self.environment.pk}"
 
-    def _attempt(self, each: Deployment, now: int | None, *, may_submit: bool) -> dict[str, Any]:
+    def _attempt(self, each: Deployment, rollback_targets: set[int]) -> dict[str, Any]:
         request = each.change_request
-        was_there = each.state == DeploymentState.SUCCEEDED and request.release_id != now
+        was_there = each.state == DeploymentState.SUCCEEDED
         is_barred_now = each.leads_to_a_bar  # type: ignore[attr-defined]  # annotated
-        back = was_there and may_submit and not is_barred_now
+        back = was_there and request.release_id in rollback_targets and not is_barred_now
         page = reverse("releases:new-change-request", args=[self.project.slug])
         wish = f"release={request.release_id}&environment={self.environment.pk}&kind=rollback"
         return {

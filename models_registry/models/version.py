@@ -19,6 +19,9 @@ from models_registry.models.registered_model import RegisteredModel
 if TYPE_CHECKING:
     from catalog.models import User
 
+UNREADABLE_FILES = "Cannot verify the files of"
+"""Starts a ``mismatch`` that may be a temporary outage of the artifact store, so it is retried sooner."""
+
 
 class Intake(models.TextChoices):
     """How far the intake of a version is."""
@@ -49,8 +52,11 @@ class ModelVersionQuerySet(models.QuerySet["ModelVersion"]):
 
     def in_doubt(self) -> "ModelVersionQuerySet":
         """Return those that were found to be something else, and that are due to be looked at again."""
-        before = timezone.now() - timedelta(hours=1)
-        return self.filter(confirmed_at__lte=before).exclude(mismatch="")
+        now = timezone.now()
+        due = models.Q(confirmed_at__lte=now - timedelta(hours=1)) | models.Q(
+            confirmed_at__lte=now - timedelta(minutes=1), mismatch__startswith=UNREADABLE_FILES
+        )
+        return self.filter(due).exclude(mismatch="")
 
 
 class ModelVersion(models.Model):

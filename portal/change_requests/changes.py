@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from django.urls import reverse
@@ -34,8 +34,9 @@ class Row:
 
 def rows_of(story: Story) -> list[Row]:
     """Return the release's items first, then what keeps running untouched."""
-    running = story.now.by_artifact
+    running = {run.artifact: run for run in story.now.applied}
     places = _places(story)
+    has_bindings = bool(places)
     ours = [item.artifact_version for item in story.items]
     names = {version.artifact.name for version in ours}
     back = {each["artifact"] for each in story.change_request.running or () if each["is_newer"]}
@@ -44,7 +45,10 @@ def rows_of(story: Story) -> list[Row]:
         old = running.get(version.artifact.name)
         name = version.artifact.name
         astray = story.parts.astray.get(name, "")
-        rows.append(_row(version, old, places[name], goes_back=name in back, astray=astray))
+        row = _row(version, old, places[name], goes_back=name in back, astray=astray)
+        if has_bindings and not places[name]:
+            row = replace(row, note="Not applied: the target has no binding for this artifact.")
+        rows.append(row)
         rows.extend(_metrics(story, version, old))
     rows.extend(_kept(each) for name, each in running.items() if name not in names)
     return rows

@@ -20,6 +20,7 @@ from deployments.executors.registry import executor_of
 from deployments.models import Target
 from deployments.running import Now, what_runs
 from deployments.sight import Sight, sight_of, with_sight
+from deployments.status.observation import NOT_WATCHED
 from portal.change_requests.next_step import leads_on, next_environment
 from releases.bars import BarOn
 from releases.calendar.environment_calendar import calendars_of
@@ -260,7 +261,10 @@ def verdict_of(now: Now) -> str:
         return "in_doubt"
     if not now.release:
         return "empty"
-    return "as_approved" if now.verified else "not_seen"
+    if not now.verified:
+        return "not_seen"
+    is_complete = all(run.verification.is_verified for run in now.runs)
+    return "as_approved" if is_complete else "partly_verified"
 
 
 def runs_of(now: Now) -> list[dict[str, Any]]:
@@ -270,22 +274,23 @@ def runs_of(now: Now) -> list[dict[str, Any]]:
             "name": each.artifact,
             "version": each.version,
             "digest": each.digest,
-            "is_approved": each.verified,
-            "is_unseen": not each.verified,
+            "is_approved": each.verification.is_verified,
+            "is_unseen": not each.verification.is_verified,
             "url": reverse("releases:artifact-version", args=[each.version_id]),
         }
-        for each in now.runs
+        for each in now.applied
     ]
 
 
 def seen(card: Card, sight: Sight | None) -> Card:
     """Let the card say what is seen to run now, where somebody looks: more than what was carried out."""
-    if sight is None or card.verdict != "as_approved":
-        return card
-    names = {each["artifact"] for each in sight.astray}
+    sight = sight or Sight(NOT_WATCHED, ())
+    names = set() if sight.why_not else {each["artifact"] for each in sight.astray}
     for run in card.runs:
-        run["is_unseen"] = bool(sight.why_not)
-        run["is_approved"] = not sight.why_not and run["name"] not in names
+        run["is_approved"] = run["is_approved"] and not sight.why_not and run["name"] not in names
+        run["is_unseen"] = not run["is_approved"] and run["name"] not in names
+    if card.verdict not in {"as_approved", "partly_verified"}:
+        return card
     if sight.why_not:
         card.verdict = "not_seen"
         card.notices.append({"tone": "unknown", "text": sight.why_not})
@@ -331,4 +336,8 @@ def notices_of(environment: Environment, now: Now) -> list[dict[str, str]]:
     if now.release and not now.verified and not executor.compares_digests:
         text = f"Carried out {executor.adverb}; nobody compared digests."
         return [{"tone": "neutral", "text": text}]
-    return []
+    return [
+        {"tone": "unknown", "text": f"{run.artifact}: {run.verification.reason}"}
+        for run in now.runs
+        if now.verified and not run.verification.is_verified
+    ]

@@ -122,11 +122,12 @@ class Timeline:
             if pk not in earlier and deployment.number not in reversed_too
         }
 
-    def rollback_targets(self, artifact_ids: Collection[int]) -> Iterator[Deployed]:
-        """Yield the earlier good states that change at least one of the artifacts, newest first."""
+    def rollback_targets(self, artifact_ids: Collection[int] | None = None) -> Iterator[Deployed]:
+        """Yield the earlier good states that change any artifact, or a given one, newest first."""
+        wanted = self._last_change if artifact_ids is None else artifact_ids
         for deployment in reversed(self._deployments):
             changes = self.changes(deployment.digests)
-            if not changes.isdisjoint(artifact_ids) and not self.undone(deployment.digests):
+            if not changes.isdisjoint(wanted) and not self.undone(deployment.digests):
                 yield deployment
 
 

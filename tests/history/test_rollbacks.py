@@ -84,6 +84,15 @@ def test_release_that_reverted_one_artifact_can_be_rolled_back_as_a_whole(ground
         ground.asked(release=bad.release, kind="rollback")
 
 
+def test_environment_page_offers_only_earlier_good_states(ground, deploy, client):
+    oldest, good, bad = deploy(), deploy(), deploy()
+    deploy(request=rollback(ground))
+    client.force_login(factories.person("priya"))
+    page = client.get("/projects/payments/environments/staging/").content.decode()
+    offered = [f"release={request.release_id}&amp;" in page for request in (oldest, good, bad)]
+    assert offered == [True, False, False]
+
+
 def test_failed_rollback_can_be_retried(ground, deploy):
     good, _ = deploy(), deploy()
     deploy(request=rollback(ground), result="failed")

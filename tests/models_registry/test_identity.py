@@ -7,10 +7,12 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
+from catalog.models import the_portal
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.carry_out import carry_out
 from models_registry import work
 from models_registry.aliases import order_aliases
+from models_registry.last_look import confirm
 from models_registry.models import AliasOrder, ModelVersion, Sync
 from releases.actions.activate_policy import activate_policy
 from releases.actions.add_evidence import add_evidence
@@ -18,6 +20,7 @@ from releases.actions.bar import bar
 from releases.actions.create_policy import create_policy
 from releases.actions.lift_bar import lift_bar
 from releases.actions.publish_policy import publish_policy
+from releases.actions.reevaluate import reevaluate
 from releases.actions.save_policy_version import save_policy_version
 from releases.actions.seal_release import seal_release
 from releases.actions.submit import submit
@@ -106,6 +109,26 @@ def test_files_that_were_written_over_after_approval_are_not_deployed(queued, sc
     assert "were changed since it was taken in" in request.blocking[0]
 
 
+@pytest.mark.parametrize("trouble", ["deleted", "store error", "forbidden"])
+def test_unreadable_files_block_the_deployment_until_they_are_back(queued, standin, trouble):
+    files = dict(standin.files)
+    if trouble == "deleted":
+        standin.files.clear()
+    else:
+        response = (500 if trouble == "store error" else 403, b"", "text/plain")
+        standin.faults.append(lambda call, asked: response if call == "file" else None)
+    request = go(queued)
+    assert request.state == "blocked"
+    assert request.blocking[0].startswith(f"Cannot verify the files of {MODEL} 1.")
+    assert not request.deployments.exists()
+
+    standin.faults.clear()
+    standin.files.update(files)
+    ModelVersion.objects.update(confirmed_at=timezone.now() - timedelta(minutes=2))
+    confirm(ModelVersion.objects.in_doubt())
+    assert reevaluate(request.number, by=the_portal()).state == "queued"
+
+
 def test_a_version_that_failed_new_evidence_after_approval_is_not_deployed(scored):
     admin, version = factories.admin(), scored.version(MODEL).artifact_version
     gate = {"name": "quality", "evidence": "metrics", "expression": "evidence.f1 >= 0.8"}
@@ -124,9 +147,6 @@ def test_a_version_that_failed_new_evidence_after_approval_is_not_deployed(score
 
 
 def test_what_is_found_to_be_gone_by_the_comparison_stops_before_its_hour(queued, scored, anna):
-    from catalog.models import the_portal  # noqa: PLC0415 -- needs Django
-    from releases.actions.reevaluate import reevaluate  # noqa: PLC0415 -- needs Django
-
     anna.delete_version(MODEL, 1)
     scored.sync()
     reevaluate(queued.number, by=the_portal())

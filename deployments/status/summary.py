@@ -1,0 +1,18 @@
+"""Describe what a successful deployment applied and verified."""
+
+from collections import defaultdict
+
+from deployments.running import runs_in
+from releases.models import ChangeRequest
+
+
+def describe_deployment(change_request: ChangeRequest) -> str:
+    """Return the artifacts by status, such as "Compared by digest: api. Not applied: chart."; two queries."""
+    deployment_id = change_request.deployments.values_list("pk", flat=True).first()
+    if deployment_id is None:
+        return ""
+    names = defaultdict(list)
+    for run in runs_in(change_request.environment_id, before=deployment_id + 1).runs:
+        if run.number == change_request.number:
+            names[run.verification.label].append(run.artifact)
+    return " ".join(f"{label}: {', '.join(artifacts)}." for label, artifacts in names.items())
