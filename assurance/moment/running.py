@@ -10,7 +10,8 @@ from catalog.audit_events import CatalogEvent
 from catalog.models import ArtifactKind, Environment
 from deployments.audit_events import DeploymentEvent
 from deployments.models import Deployment
-from deployments.running import runs_in
+from deployments.running import Now, runs_in
+from deployments.status.verification import Verification
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest, ReleaseItem
 
@@ -62,6 +63,8 @@ class Running:
     until: Event | None = None
     sealed: Event | None = None
     runs: list[Ran] = field(default_factory=list)
+    state: Now = field(default_factory=Now)
+    """How far each artifact was applied and verified."""
     problems: list[str] = field(default_factory=list)
 
 
@@ -74,14 +77,18 @@ def what_ran(environment: Environment, history: History) -> Running:
     if not put:
         return Running(until=history.keep(later))
     number, since = max(put.items(), key=lambda each: each[1].pk)
-    left = _left_running(environment, number)
+    state = _state_after(environment, number)
+    left = {each.artifact: each.number for each in state.runs}
     streams = [ChangeRequest(number=each).audit_stream for each in {number, *left.values()}]
     put = {
         object_id(event): event for event in history.sound(ended.filter(stream__in=streams))
     } | put
     requests = _requests(put)
     found = Running(
-        newest=requests.get(number), since=history.kept(since), until=history.keep(later)
+        newest=requests.get(number),
+        since=history.kept(since),
+        until=history.keep(later),
+        state=state,
     )
     order = sorted(put, key=lambda each: put[each].pk, reverse=True)
     brought = list(_newest_of_each([requests[each] for each in order if each in requests], left))
@@ -89,11 +96,10 @@ def what_ran(environment: Environment, history: History) -> Running:
     return found
 
 
-def _left_running(environment: Environment, number: int) -> dict[str, int]:
-    """Return, by artifact, the change request whose entries are to be read: it may be of any age."""
+def _state_after(environment: Environment, number: int) -> Now:
+    """Return the state after a change request. It names the requests whose entries are to be read."""
     last = Deployment.objects.filter(change_request=number).values_list("pk", flat=True).first()
-    runs = runs_in(environment.pk, before=last + 1).runs if last else ()
-    return {each.artifact: each.number for each in runs}
+    return runs_in(environment.pk, before=last + 1) if last else Now()
 
 
 def _requests(put: Mapping[int, Event]) -> dict[int, ChangeRequest]:
@@ -134,6 +140,10 @@ def _add_proofs(
             found.sealed = history.keep(sealed)
     for request, item in sorted(brought, key=lambda each: each[1].artifact_version.artifact.name):
         version = item.artifact_version
+        run = found.state.by_artifact.get(version.artifact.name)
+        if run is not None and run.verification == Verification.NOT_APPLIED:
+            continue
+        is_unproven = run is not None and run.verification == Verification.UNVERIFIED_DIGEST
         verified = proofs.get(
             (DeploymentEvent.VERIFIED, f"{request.audit_stream} {version.digest}")
         )
@@ -143,7 +153,7 @@ def _add_proofs(
                 release=request.release.version,
                 number=request.pk,
                 put_there=history.kept(put[request.pk]),
-                verified=history.keep(verified),
+                verified=None if is_unproven else history.keep(verified),
                 registered=history.keep(
                     proofs.get((CatalogEvent.ARTIFACT_VERSION_REGISTERED, version.audit_stream))
                 ),

@@ -17,6 +17,7 @@ from deployments.models import Target
 from deployments.protection.targets import describe_target, review_target_change
 from deployments.queue import nudge_reevaluation_of
 from deployments.secrets import bind_target_secrets
+from deployments.status.observation import TARGET_CHANGED, end_observation, watched_location
 from deployments.target_lock import refuse_while_carried_out
 from deployments.testing import want_test
 
@@ -59,6 +60,7 @@ def set_target(environment: Environment, spec: TargetSpec, *, by: User) -> Targe
     before = describe_target(target)
     target = target or Target(revision=0)
     target.environment = environment
+    watched = watched_location(target)
     _fill(target, executor, spec)
     _check(target, executor)
     bind_target_secrets(target, by=by)
@@ -74,6 +76,8 @@ def set_target(environment: Environment, spec: TargetSpec, *, by: User) -> Targe
         what=executor.in_words(target),
         revision=target.revision,
     )
+    if watched != watched_location(target):
+        end_observation(environment, reason=TARGET_CHANGED)
     want_test(target)
     nudge_reevaluation_of(environment.pk)
     return target

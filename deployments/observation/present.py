@@ -11,6 +11,7 @@ from django.utils import timezone
 from deployments.models import Snapshot, Watcher
 from deployments.observation.seen import Image
 from deployments.running import Now, Running
+from deployments.status.observation import NOT_WATCHED, watched_location
 
 NOT_YET: Final = "Nobody has looked there yet."
 NO_WATCHER: Final = "The watcher does not run, so nobody looks."
@@ -31,6 +32,7 @@ def seen_in(environments: Iterable[int]) -> dict[int, Seen]:
     listed = list(environments)
     newest = Snapshot.objects.filter(environment=OuterRef("environment")).values("pk")[:1]
     snapshots = Snapshot.objects.filter(environment__in=listed, pk=Subquery(newest))
+    snapshots = snapshots.select_related("environment__target")
     is_watched = Watcher.objects.filter(lease_until__gt=timezone.now()).exists()
     found = {each.environment_id: seen_of(each, is_watched=is_watched) for each in snapshots}
     return {each: found.get(each, Seen()) for each in listed}
@@ -39,6 +41,9 @@ def seen_in(environments: Iterable[int]) -> dict[int, Seen]:
 def seen_of(snapshot: Snapshot, *, is_watched: bool = True) -> Seen:
     """Read a snapshot."""
     why_not = snapshot.why_not if not snapshot.is_known else "" if is_watched else NO_WATCHER
+    environment = snapshot.environment
+    if environment.retired_at or watched_location(getattr(environment, "target", None)) is None:
+        why_not = NOT_WATCHED
     return Seen(
         at=snapshot.seen_at,
         images=tuple(Image(**each) for each in snapshot.images),
@@ -60,10 +65,21 @@ class Compared:
         """Its state, as ``catalog.templatetags.looks`` names it."""
         if not self.image.digest:
             return "unknown"
-        return "as_approved" if self.running else "not_approved"
+        if self.running is None:
+            return "not_approved"
+        # A container runtime reports real digests; a model has no container.
+        is_proven = self.image.container or self.running.verification.is_verified
+        return "as_approved" if is_proven else "digest_unverified"
 
 
 def compared(seen: Seen, now: Now) -> list[Compared]:
     """Hold what was seen against what was approved, by digest."""
-    approved = {each.digest: each for each in now.runs}
-    return [Compared(image, approved.get(image.digest)) for image in seen.images]
+    return [Compared(image, _approved(image, now)) for image in seen.images]
+
+
+def _approved(image: Image, now: Now) -> Running | None:
+    """A model's digest is an annotation that stays when its address is edited, so both must match."""
+    for run in now.applied:
+        if run.digest == image.digest and (image.container or run.uri in {"", image.image}):
+            return run
+    return None

@@ -1330,8 +1330,10 @@ def do_status(portal: Portal, settings: argparse.Namespace) -> int:
     portal.voice.result = now
     since = f" since {now['since']}, by CR-{now['change_request']}" if now["change_request"] else ""
     portal.voice.say(f"{settings.environment}: {now['release'] or 'nothing yet'}{since}")
+    reasons = {entry["artifact"]: entry["reason"] for entry in now.get("verification", ())}
     for each in now["should_run"]:
-        portal.voice.item(f"{each['artifact']} {each['version']} {each['digest'][:19]}…")
+        line = f"{each['artifact']} {each['version']} {each['digest'][:19]}…"
+        portal.voice.item(f"{line} {reasons.get(each['artifact'], '')}".rstrip())
     for doubt in now["doubts"]:
         portal.voice.item(doubt)
     return YES

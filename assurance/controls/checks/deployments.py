@@ -10,6 +10,7 @@ from assurance.controls.check import Check, CheckSource
 from assurance.controls.checks.log import IN_PERIOD, IN_PROJECTS
 from assurance.in_environment import IN_ENVIRONMENT
 from assurance.rules import approved_first, emergency_reviewed, own_change, production_approved
+from deployments.status.verification import MODEL_VERIFICATION_SQL
 from releases.outcomes import GateVerdict
 
 # Editing the tier before or after a deployment must not take it out of the production checks.
@@ -99,9 +100,17 @@ SELECT 'change-request' AS about, c.number::text AS id, 'CR-' || c.number AS lab
 FROM carried c WHERE c.state IN ('succeeded', 'failed', 'errored')
 """
 
-_COMPARED: Final = """
+_COMPARED: Final = f"""
 SELECT 'change-request' AS about, c.number::text AS id, 'CR-' || c.number AS label, c.started_at AS at,
-    bool_or(s.state = 'done') AS holds,
+    bool_or(s.state = 'done') AND NOT EXISTS (
+        SELECT FROM deployments_deployment d
+        JOIN deployments_deploymentstep step ON step.deployment_id = d.id AND step.verb = 'verify'
+        JOIN releases_changerequest cr ON cr.number = d.change_request_id
+        JOIN releases_releaseitem i ON i.release_id = cr.release_id
+        JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
+        JOIN catalog_artifact a ON a.id = v.artifact_id AND step.record -> 'artifacts' ? a.name
+        WHERE d.id = c.deployment AND {MODEL_VERIFICATION_SQL} = 'digest_unverified'
+    ) AS holds,
     'What runs was not compared with what was approved.' AS why, 1::bigint AS cases
 FROM carried c JOIN deployments_deploymentstep s ON s.deployment_id = c.deployment AND s.verb = 'verify'
 WHERE c.state = 'succeeded'

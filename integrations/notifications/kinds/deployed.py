@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from deployments.status.summary import describe_deployment
 from integrations.notifications.kind import AboutRequest
 from integrations.notifications.message import Occasion
 from releases.audit_events import ReleaseEvent
@@ -9,7 +10,7 @@ from releases.models import ChangeRequest
 
 
 class Deployed(AboutRequest):
-    """Verified by digest, so this is more than "the pipeline ended"."""
+    """The deployment succeeded."""
 
     name = "deployed"
     title = "A release is deployed"
@@ -22,8 +23,8 @@ class Deployed(AboutRequest):
         return f"is deployed: {request.release.version} runs on {request.environment.name}"
 
     def sentence(self, occasion: Occasion, request: ChangeRequest) -> str:
-        """Say that it was looked at."""
-        return "What runs there is what was approved."
+        """Say how far each artifact was verified."""
+        return describe_deployment(request)
 
 
 KIND: Final = Deployed()
