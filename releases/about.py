@@ -23,7 +23,9 @@ def refuse_another(about: ArtifactVersion | Release, named: Collection[str]) -> 
     if known & set(named):
         return
     # One platform's manifest belongs to the image whose index says so.
-    indexes = Evidence.objects.filter(artifact_version__in=versions, kind=ImageIndex.kind)
+    indexes = Evidence.objects.about_content(version.pk for version in versions).filter(
+        kind=ImageIndex.kind
+    )
     known |= {digest for each in indexes for digest in each.facts["digests"]}
     if known & set(named):
         return

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from django.db.models import Q
+from django.db.models import Q, QuerySet
 
 from audit.record import record
 from catalog.models import ArtifactVersion, User
@@ -12,10 +12,12 @@ from releases.models import Evidence, NamedBy, Release, ReleaseItem
 from releases.models.evidence import LONGEST_NAME
 from releases.parsers.port import Parsed
 from releases.queue import nudge_judging
-from releases.replacing import replace_earlier
+from releases.replacing import SINGLE_UPLOAD, Upload, replace_earlier
 
 
-def enter_evidence(evidence: Evidence, parsed: Parsed, *, by: User) -> Evidence:
+def enter_evidence(
+    evidence: Evidence, parsed: Parsed, *, by: User, upload: Upload = SINGLE_UPLOAD
+) -> Evidence:
     """Save the evidence, inside the caller's transaction and with what it is about locked.
 
     Without a name given it takes that of the report.
@@ -26,7 +28,7 @@ def enter_evidence(evidence: Evidence, parsed: Parsed, *, by: User) -> Evidence:
     if not evidence.name:
         evidence.name, evidence.named_by = parsed.name[:LONGEST_NAME], NamedBy.REPORT
     evidence.save(force_insert=True)
-    replaced = [each.pk for each in replace_earlier(evidence, parsed)]
+    replaced = [each.pk for each in replace_earlier(evidence, parsed, upload)]
     signers = [each["trust"] for each in evidence.signatures]
     signed: dict[str, Any] = {"signed_by": signers} if signers else {}
     record(
@@ -43,10 +45,16 @@ def enter_evidence(evidence: Evidence, parsed: Parsed, *, by: User) -> Evidence:
         **signed,
     )
     mark_for_evaluation(concerned(evidence.about))
-    version = evidence.artifact_version_id
-    if version and ReleaseItem.objects.filter(artifact_version=version).exists():
-        nudge_judging(version)  # it may run somewhere, and be worse than it was thought to be
+    if isinstance(evidence.about, ArtifactVersion):
+        released = ReleaseItem.objects.filter(artifact_version__in=labels_of(evidence.about))
+        for version in set(released.values_list("artifact_version", flat=True)):
+            nudge_judging(version)  # it may run somewhere, and be worse than it was thought to be
     return evidence
+
+
+def labels_of(version: ArtifactVersion) -> QuerySet[ArtifactVersion]:
+    """Return the versions of the artifact that have this digest; they share their reports."""
+    return ArtifactVersion.objects.filter(artifact=version.artifact_id, digest=version.digest)
 
 
 def with_version(artifact_version_id: int | None) -> Q:
@@ -59,4 +67,5 @@ def concerned(about: ArtifactVersion | Release) -> Q:
     """Return which change requests a report about this is about."""
     if isinstance(about, Release):
         return Q(release=about)
-    return with_version(about.pk)
+    items = ReleaseItem.objects.filter(artifact_version__in=labels_of(about))
+    return Q(release_id__in=items.values("release_id"))

@@ -1,7 +1,16 @@
-"""Which earlier reports count no longer once another has come (docs/evidence.md, "Names")."""
+"""Decide which earlier reports a new report replaces (docs/evidence.md, "Names").
 
-from collections.abc import Iterator, Sequence
-from dataclasses import replace
+A report is replaced only by a rerun of the same tool on the same subject, and never by a file of the same
+client call.
+"""
+
+import zipfile
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from datetime import timedelta
+from hashlib import blake2b
+from io import BytesIO
 from typing import BinaryIO, Final, cast
 
 from django.conf import settings
@@ -9,95 +18,255 @@ from django.conf import settings
 from releases.errors import EvidenceLost, EvidenceRefused
 from releases.models import Evidence, NamedBy, ReportRun
 from releases.models.evidence import LONGEST_NAME, EvidenceQuerySet
+from releases.outcomes import EvidenceOutcome
 from releases.parsers.errors import EvidenceRejected
+from releases.parsers.junit import JUNIT_XML
+from releases.parsers.kind import Kind
 from releases.parsers.known import kind_named
 from releases.parsers.port import Parsed
-from releases.report_names import is_run_again
+from releases.report_names import is_run_again, part_named
+from releases.several_files import SentFile, read_together
 from releases.standing_reports import label_of, said_by
 from releases.storage import open_bytes
 
 MOST_COUNTING: Final = 1000
 """Reports of one kind about one thing: gates read all of them, and what people sign names each."""
+OLD_CLIENT_CALL: Final = timedelta(minutes=5)
+"""Uploads of a client that does not send ``sent_with`` count as one call for this long."""
 
 
-def replace_earlier(evidence: Evidence, parsed: Parsed) -> list[Evidence]:
-    """Return the reports of which nothing counts any more, and keep what is left of others.
+@dataclass(frozen=True, slots=True)
+class Upload:
+    """What the sender says about an upload.
 
-    Inside the transaction that saved the evidence, with what it is about locked: of two reports that come at
-    once, the second has to see the first.
+    Attributes:
+        path: where the sender has the file.
+        sent_with: SHA-256 of all files of the same client call.
+        from_old_client: whether the client sends several files in one call without saying so.
+        replaces: ids of reports that the sender withdraws explicitly.
+    """
+
+    path: str = ""
+    sent_with: Collection[str] = ()
+    from_old_client: bool = False
+    replaces: Collection[int] = ()
+
+
+SINGLE_UPLOAD: Final = Upload()
+
+
+def replace_earlier(evidence: Evidence, parsed: Parsed, upload: Upload) -> list[Evidence]:
+    """Mark the reports that this one replaces and return them; trim those it reruns in part.
+
+    Call it inside the transaction that saved the evidence, with its subject locked: of two concurrent
+    uploads, the second has to see the first.
 
     Raises:
-        EvidenceRefused: too many count already.
+        EvidenceRefused: too many reports count already, or ``upload.replaces`` names another report.
     """
     earlier = list(_beside(evidence).select_related("run"))
-    gone = [each for each in earlier if _is_of_same_name(each, evidence)]
-    if evidence.named_by == NamedBy.REPORT:
-        unnamed = [each for each in earlier if each.named_by == NamedBy.REPORT and each not in gone]
-        gone += _run_again(unnamed, parsed, evidence.kind)
-    if evidence.named_by == NamedBy.REPORT or kind_named(evidence.kind).reads_runs:
-        ReportRun.objects.create(evidence=evidence, ran=parsed.ran)
+    evidence.run = _run_of(evidence, parsed, path=upload.path)
+    evidence.run.save(force_insert=True)
+    gone = _withdrawn(earlier, upload.replaces)
+    candidates = [
+        report
+        for report in earlier
+        if report not in gone and not _is_of_same_call(report, evidence, upload)
+    ]
+    gone += _reruns(candidates, evidence, parsed)
     if len(earlier) - len(gone) >= MOST_COUNTING:
         raise EvidenceRefused.of(
             "file",
             f"{MOST_COUNTING} reports of this kind count already. Send the files of a run in one call: then "
             "they are one report.",
         )
-    ids = [each.pk for each in gone]
+    ids = [report.pk for report in gone]
     Evidence.objects.filter(pk__in=ids).update(replaced_by=evidence)
     ReportRun.objects.filter(pk__in=ids).delete()
     return gone
 
 
-def name_earlier(evidence: Evidence) -> None:
-    """Read the names of reports that came before reports had names, so that they are not taken for others.
+def identify_earlier(evidence: Evidence) -> None:
+    """Read name, tool and subject of reports stored without them. Their facts stay as they are.
 
-    Before the transaction, as the bytes have to be read again; there is one of a kind at most.
+    Call it before the transaction, because it reads the stored files.
     """
-    for each in _beside(evidence).filter(named_by=""):
+    unidentified = _beside(evidence).filter(run__tools=None, is_kept=True, signatures=[])
+    for report in unidentified.select_related("run"):
         try:
-            with open_bytes(each.sha256) as stored:
-                parsed = kind_named(each.kind).parse(
-                    cast("BinaryIO", stored), limit=settings.EVIDENCE_MAX_BYTES
-                )
+            parsed = _read_stored(report)
         except (EvidenceLost, EvidenceRejected):
-            continue  # It stays without a name, and the next report of its kind takes its place, as then.
-        ReportRun.objects.update_or_create(evidence=each, defaults={"ran": parsed.ran})
-        each.name, each.named_by = parsed.name[:LONGEST_NAME], NamedBy.REPORT
-        each.save(update_fields=["name", "named_by"])
+            continue
+        if not report.named_by:
+            report.name, report.named_by = parsed.name[:LONGEST_NAME], NamedBy.REPORT
+            report.save(update_fields=["name", "named_by"])
+        run = _run_of(report, parsed)
+        values = {"tools": run.tools, "subjects": run.subjects, "ran": run.ran}
+        ReportRun.objects.get_or_create(evidence_id=report.pk, defaults=values)
+        # Of a report that was rerun in part, `ran` holds only the rest.
+        unchanged = ReportRun.objects.filter(pk=report.pk, evidence__remainder__isnull=True)
+        unchanged.filter(tools=None).update(**values)
+
+
+def _read_stored(report: Evidence) -> Parsed:
+    with open_bytes(report.sha256) as stored:
+        files = [SentFile(cast("BinaryIO", stored))]
+        if report.files:
+            with zipfile.ZipFile(stored) as archive:
+                files = [SentFile(BytesIO(archive.read(name))) for name in archive.namelist()]
+        return read_together(files, kind_named(report.kind), limit=settings.EVIDENCE_MAX_BYTES)
 
 
 def _beside(evidence: Evidence) -> EvidenceQuerySet:
-    return (
-        Evidence.objects.counting()
-        .filter(
-            artifact_version=evidence.artifact_version_id,
-            release=evidence.release_id,
-            kind=evidence.kind,
-        )
-        .exclude(pk=evidence.pk)
+    reports = Evidence.objects.counting().filter(kind=evidence.kind).exclude(pk=evidence.pk)
+    if evidence.artifact_version_id:
+        return reports.about_content([evidence.artifact_version_id])
+    return reports.filter(release=evidence.release_id)
+
+
+def _run_of(evidence: Evidence, parsed: Parsed, path: str = "") -> ReportRun:
+    kind = kind_named(evidence.kind)
+    tools = parsed.tools
+    if kind.excuses_others and not tools:
+        tools = (f"account {evidence.added_by_id}",)  # the uploader stands in for the author
+    keeps_run = evidence.named_by == NamedBy.REPORT or kind.reads_runs
+    return ReportRun(
+        evidence_id=evidence.pk,
+        ran=parsed.ran if keeps_run else b"",
+        tools=_hashes(tools),
+        subjects=_hashes(parsed.subjects),
+        path=path,
     )
 
 
-def _is_of_same_name(earlier: Evidence, later: Evidence) -> bool:
-    if not earlier.named_by:
-        return True
-    if later.named_by == NamedBy.SENDER:
-        return is_run_again(label_of(earlier), later.name)
-    return earlier.named_by == NamedBy.SENDER and earlier.name == later.name
+def _hashes(names: Iterable[str]) -> list[int]:
+    """Return short hashes: the names may be many, and may be personal data or secrets."""
+    digests = (blake2b(name.encode(errors="replace"), digest_size=8).digest() for name in names)
+    return sorted({int.from_bytes(digest, signed=True) for digest in digests})
 
 
-def _run_again(earlier: Sequence[Evidence], parsed: Parsed, kind: str) -> Iterator[Evidence]:
-    """Yield the unnamed reports of which nothing is left; of others keep what is."""
-    before = [replace(said_by(each), ran=bytes(each.run.ran)) for each in earlier]
-    stays = kind_named(kind).what_stays(before, parsed)
-    for each, was, left in zip(earlier, before, stays, strict=True):
+def _stored_run(report: Evidence) -> ReportRun:
+    return getattr(report, "run", None) or ReportRun(ran=b"")
+
+
+def _path(report: Evidence) -> str:
+    return _stored_run(report).path or report.file_name
+
+
+def _withdrawn(earlier: Sequence[Evidence], ids: Collection[int]) -> list[Evidence]:
+    if unknown := set(ids) - {report.pk for report in earlier}:
+        raise EvidenceRefused.of(
+            "replaces",
+            f"Report {min(unknown)} is not a current report of the same kind about the same artifact version "
+            "or release. List the current reports with ?counts=true.",
+        )
+    return [report for report in earlier if report.pk in ids]
+
+
+def _is_of_same_call(earlier: Evidence, later: Evidence, upload: Upload) -> bool:
+    if earlier.sha256 == later.sha256:
+        return False  # a copy would only count twice
+    if upload.from_old_client:
+        # That client sends all JUnit XML files of a call as one upload.
+        are_suites = _stored_run(earlier).tools == later.run.tools == _hashes([JUNIT_XML])
+        return (
+            not are_suites
+            and earlier.added_by_id == later.added_by_id
+            and earlier.file_name != later.file_name
+            and later.added_at - earlier.added_at < OLD_CLIENT_CALL
+        )
+    files = [file["sha256"] for file in earlier.files] or [earlier.sha256]
+    return all(sha256 in upload.sent_with for sha256 in files)
+
+
+def _reruns(earlier: Sequence[Evidence], later: Evidence, parsed: Parsed) -> list[Evidence]:
+    """Return the earlier reports of which nothing is left."""
+    kind = kind_named(later.kind)
+    # Unreadable reports from before reports had names: the next one of their kind replaces them.
+    gone = [report for report in earlier if not report.named_by]
+    matches, unnamed = [], []
+    for report in earlier:
+        if not report.named_by or kind.is_newer(report.facts, later.facts):
+            continue
+        if NamedBy.SENDER in {report.named_by, later.named_by}:
+            matches += [report] if _is_named_rerun(report, later, kind) else []
+        elif kind.tracks_cases or _is_unnamed_rerun(report, later, kind):
+            unnamed.append(report)
+    rerun = list(_trim(unnamed, parsed, kind))
+    (gone if kind.tracks_cases else matches).extend(rerun)
+    return [*gone, *_one_per_check(matches, later)]
+
+
+def _is_named_rerun(earlier: Evidence, later: Evidence, kind: Kind) -> bool:
+    """The sender's name decides, unless the reports show another tool or an unrelated subject."""
+    if later.named_by != NamedBy.SENDER:
+        return earlier.name == later.name and _is_unnamed_rerun(earlier, later, kind)
+    if not is_run_again(label_of(earlier), later.name):
+        return False
+    if earlier.named_by == NamedBy.REPORT and not kind.excuses_others:
+        return True  # the sender names the earlier report by its label on the page
+    if not _has_same_tools(earlier, later):
+        return False
+    before, now = set(_stored_run(earlier).subjects), set(later.run.subjects)
+    # Parts cover other files whenever the run is split differently.
+    is_split = part_named(earlier.name) or part_named(later.name)
+    return bool(is_split or not before or not now or before & now)
+
+
+def _is_unnamed_rerun(earlier: Evidence, later: Evidence, kind: Kind) -> bool:
+    if not _has_same_tools(earlier, later):
+        return False
+    before, now = (
+        {*_stored_run(report).subjects, *_hashes(kind.speaks_of(report.facts))}
+        for report in (earlier, later)
+    )
+    is_same_file = _path(earlier) == _path(later) or earlier.file_name == later.file_name == ""
+    if not before:
+        was_read = _stored_run(earlier).tools is not None
+        return was_read or not now or earlier.file_name == later.file_name
+    if kind.excuses_others:
+        return not now or bool(before & now)  # a revision may withdraw statements by omitting them
+    mostly_overlaps = not now or 2 * len(before & now) > min(len(before), len(now))
+    return before <= now or (is_same_file and mostly_overlaps)
+
+
+def _has_same_tools(earlier: Evidence, later: Evidence) -> bool:
+    before, now = _stored_run(earlier).tools, later.run.tools
+    return not before or not now or set(before) <= set(now)
+
+
+def _one_per_check(matches: Iterable[Evidence], later: Evidence) -> Iterator[Evidence]:
+    """Yield one of each group of reports that look alike: they count together because they came together.
+
+    That is the one from the same path. If the file names change from run to run, reports that passed go
+    first, so that a failure stays until the whole call has been repeated.
+    """
+    groups = defaultdict(list)
+    for report in matches:
+        run = _stored_run(report)
+        groups[report.name, tuple(run.tools or ()), tuple(run.subjects)].append(report)
+    for group in groups.values():
+        yield min(
+            group,
+            key=lambda report: (
+                _path(report) != _path(later),
+                report.file_name != later.file_name,
+                report.outcome != EvidenceOutcome.PASS,
+            ),
+        )
+
+
+def _trim(earlier: Sequence[Evidence], parsed: Parsed, kind: Kind) -> Iterator[Evidence]:
+    """Yield the unnamed reports of which nothing is left; store what is left of the others."""
+    before = [replace(said_by(report), ran=bytes(_stored_run(report).ran)) for report in earlier]
+    for report, was, left in zip(earlier, before, kind.what_stays(before, parsed), strict=True):
         if left is None:
-            yield each
+            yield report
         elif left is not was:
-            each.remainder = {
+            report.remainder = {
                 "outcome": str(left.outcome),
                 "facts": dict(left.facts),
                 "summary": left.summary,
             }
-            each.save(update_fields=["remainder"])
-            ReportRun.objects.filter(pk=each.pk).update(ran=left.ran)
+            report.save(update_fields=["remainder"])
+            ReportRun.objects.filter(pk=report.pk).update(ran=left.ran)

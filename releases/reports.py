@@ -15,7 +15,7 @@ from releases.models import Evidence
 from releases.outcomes import EvidenceOutcome
 from releases.parsers.kind import Row
 from releases.parsers.known import kind_named
-from releases.standing_reports import said_by
+from releases.standing_reports import label_of, said_by
 
 MOST_FACTS: Final = 60
 MOST_REPORTS: Final = 60
@@ -112,6 +112,13 @@ def reports_about(rows: QuerySet[Evidence]) -> dict[str, Any]:
         "has_more_reports": len(counting) > MOST_REPORTS,
         "replaced": [report_of(each) for each in replaced],
     }
+
+
+def describe_replaced(evidence: Evidence) -> str:
+    """Return a sentence that names the reports this one replaced; empty if it replaced none."""
+    replaced = Evidence.objects.filter(replaced_by=evidence).order_by("pk")[:MOST_REPLACED]
+    labels = [f"{report.file_name or label_of(report)} ({report.outcome})" for report in replaced]
+    return f"Replaces {', '.join(labels)}." if labels else ""
 
 
 def name_of(kind: str) -> str:

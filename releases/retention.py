@@ -29,7 +29,10 @@ WHERE v.is_kept AND v.pruned_at IS NULL AND v.added_at < %(before)s
     AND NOT EXISTS (
         SELECT FROM releases_changerequest cr LEFT JOIN releases_releaseitem i ON i.release_id = cr.release_id
         WHERE cr.state = ANY(%(open)s)
-            AND (cr.release_id = v.release_id OR i.artifact_version_id = v.artifact_version_id))
+            AND (cr.release_id = v.release_id OR i.artifact_version_id IN (
+                SELECT label.id FROM catalog_artifactversion own JOIN catalog_artifactversion label
+                    ON label.digest = own.digest AND label.artifact_id = own.artifact_id
+                WHERE own.id = v.artifact_version_id)))
 ORDER BY v.id LIMIT %(most)s
 """
 

@@ -54,7 +54,12 @@ def read_together(
     if len(parsed) == 1:
         return parsed[0]
     said, *others = kind.together(parsed)
-    said = replace(said, holds_secrets=any(each.holds_secrets for each in parsed))
+    said = replace(
+        said,
+        holds_secrets=any(each.holds_secrets for each in parsed),
+        tools={tool for report in parsed for tool in report.tools},
+        subjects={subject for report in parsed for subject in report.subjects},
+    )
     if others:
         raise EvidenceRejected(
             "The files say different things of the same. Send them one by one, each with a name of its own."

@@ -13,6 +13,7 @@ from django.utils import timezone
 from catalog.prepared_query import Parameter, PreparedQuery, among
 from releases.gates import EvidenceSeen, Gate
 from releases.models import ChangeRequest, Evidence, NamedBy, ReleaseItem, ReportRun
+from releases.models.evidence import is_about_content
 from releases.outcomes import EvidenceOutcome
 from releases.parsers.known import kind_named
 from releases.parsers.port import Parsed
@@ -120,10 +121,27 @@ def label_of(evidence: Evidence) -> str:
     return evidence.name or evidence.file_name or f"no. {evidence.pk}"
 
 
+def group_by_version(rows: Iterable[Evidence]) -> dict[tuple[int | None, str], list[Evidence]]:
+    """Group rows of ``with_labels()`` by (version, kind), under every label; a release's reports under None.
+
+    Reports stored while each label had its own are not added to those of another label from that time:
+    they are mostly runs of the same checks, and approvals were given without them.
+    """
+    rows = list(rows)
+    separate = {(row.artifact_version_id, row.kind) for row in rows if not row.spans_labels}
+    groups: dict[tuple[int | None, str], list[Evidence]] = defaultdict(list)
+    for row in rows:
+        for label in row.labels or [None]:  # type: ignore[attr-defined]  # annotated
+            is_own = label == row.artifact_version_id
+            if is_own or row.spans_labels or (label, row.kind) not in separate:
+                groups[label, row.kind].append(row)
+    return groups
+
+
 @PreparedQuery
 def _about_a_release() -> QuerySet[Evidence]:
-    about = Q(among("artifact_version", "versions")) | Q(release=Parameter("release"))
-    return Evidence.objects.counting().filter(about, among("kind", "kinds"))
+    about = Q(is_about_content(Parameter("versions"))) | Q(release=Parameter("release"))
+    return Evidence.objects.counting().with_labels().filter(about, among("kind", "kinds"))
 
 
 def reports_on(
@@ -133,11 +151,9 @@ def reports_on(
     if not kinds:
         return {}
     versions = [item.artifact_version_id for item in items]
-    found: dict[tuple[int | None, str], list[Evidence]] = defaultdict(list)
-    for row in _about_a_release(
-        versions=versions, release=change_request.release_id, kinds=list(kinds)
-    ):
-        found[row.artifact_version_id, row.kind].append(row)
+    found = group_by_version(
+        _about_a_release(versions=versions, release=change_request.release_id, kinds=list(kinds))
+    )
     ran = _runs_of(row for rows in found.values() for row in rows)
     return {
         (version, kind): Reports([*found[None, kind], *found[version, kind]], ran)
@@ -148,7 +164,7 @@ def reports_on(
 
 def _runs_of(rows: Iterable[Evidence]) -> Mapping[int, bytes]:
     """Return what the reports ran whose kind reads several only with that; one query if there are any."""
-    ids = [row.pk for row in rows if kind_named(row.kind).reads_runs]
+    ids = {row.pk for row in rows if kind_named(row.kind).reads_runs}
     runs = ReportRun.objects.filter(evidence__in=ids) if len(ids) > 1 else ()
     return {each.evidence_id: bytes(each.ran) for each in runs}
 
@@ -162,9 +178,8 @@ def together(rows: Sequence[Evidence]) -> Sequence[Parsed]:
 
 @PreparedQuery
 def _counting() -> QuerySet[Evidence]:
-    return Evidence.objects.counting().filter(
-        among("artifact_version", "versions"), among("kind", "kinds")
-    )
+    reports = Evidence.objects.counting().with_labels().about_content(Parameter("versions"))
+    return reports.filter(among("kind", "kinds"))
 
 
 def merged_reports(
@@ -177,10 +192,13 @@ def merged_reports(
     """
     now = timezone.now()
     said: dict[tuple[int, str], list[Parsed]] = defaultdict(list)
-    for row in _counting(versions=list(versions), kinds=list(kinds)):
-        has_run_out = row.valid_until is not None and row.valid_until <= now
-        if row.artifact_version_id and not (has_run_out and kind_named(row.kind).excuses_others):
-            said[row.artifact_version_id, row.kind].append(said_by(row))
+    groups = group_by_version(_counting(versions=list(versions), kinds=list(kinds)))
+    for (version, kind), rows in groups.items():
+        for row in rows:
+            has_run_out = row.valid_until is not None and row.valid_until <= now
+            is_void = has_run_out and kind_named(kind).excuses_others
+            if version and version in versions and not is_void:
+                said[version, kind].append(said_by(row))
     return {
         (version, kind): kind_named(kind).together(reports)[-1]
         for (version, kind), reports in said.items()

@@ -14,7 +14,7 @@ from catalog.models import ArtifactVersion, User
 from catalog.permissions import Permission, require
 from releases.about import refuse_another
 from releases.custom_kinds import kind_sent_as
-from releases.entering import enter_evidence
+from releases.entering import enter_evidence, labels_of
 from releases.errors import EvidenceRefused
 from releases.models import Evidence, NamedBy, Release
 from releases.models.evidence import LONGEST_NAME
@@ -22,7 +22,7 @@ from releases.opening import Opened, open_reports
 from releases.parsers.bounded_read import size_in_words
 from releases.parsers.known import kind_named
 from releases.parsers.port import Parsed
-from releases.replacing import name_earlier
+from releases.replacing import SINGLE_UPLOAD, Upload, identify_earlier
 from releases.several_files import SentFile, kept_as_one, read_together
 from releases.storage import hash_of, keep
 
@@ -30,7 +30,7 @@ MAX_FILE_NAME = 255
 _LONGEST_STEM: Final = 200
 
 
-def add_evidence(
+def add_evidence(  # noqa: PLR0913 -- the fields of an upload
     about: ArtifactVersion | Release,
     *,
     kind: str = "",
@@ -39,6 +39,7 @@ def add_evidence(
     others: Sequence[SentFile] = (),
     name: str = "",
     valid_until: datetime | None = None,
+    upload: Upload = SINGLE_UPLOAD,
     by: User,
 ) -> Evidence:
     """Keep a report and the facts read from it.
@@ -51,7 +52,8 @@ def add_evidence(
         stream: seekable; read from its beginning.
         others: further files of the same report.
         name: the job or check it is the result of; without one the report's own name counts. It takes the
-            place of the earlier report of that name.
+            place of the earlier report of that name, unless that is of another tool or subject.
+        upload: which files came with it, and which reports it withdraws.
 
     Raises:
         NotPermitted: ``by`` may not add evidence here, or not excuse findings.
@@ -92,17 +94,19 @@ def add_evidence(
         evidence.is_kept = not parsed.holds_secrets
         if evidence.is_kept:
             keep(kept, evidence.sha256)
-    name_earlier(evidence)
-    return _store(evidence, parsed, by=by)
+    identify_earlier(evidence)
+    return _store(evidence, parsed, upload, by=by)
 
 
 @transaction.atomic(durable=True)
-def _store(evidence: Evidence, parsed: Parsed, *, by: User) -> Evidence:
-    locked(evidence.about)
+def _store(evidence: Evidence, parsed: Parsed, upload: Upload, *, by: User) -> Evidence:
+    about = evidence.about
+    # Uploads to all labels of a digest take turns on its first label.
+    locked(labels_of(about).earliest("pk") if isinstance(about, ArtifactVersion) else about)
     require(Permission.ADD_EVIDENCE, by, evidence.project)
     if kind_named(evidence.kind).excuses_others:
         require(Permission.EXCUSE_FINDINGS, by, evidence.project)
-    return enter_evidence(evidence, parsed, by=by)
+    return enter_evidence(evidence, parsed, by=by, upload=upload)
 
 
 def _read(opened: Opened, about: ArtifactVersion | Release) -> Parsed:

@@ -2,7 +2,6 @@
 
 from typing import Any, Final
 
-from django.db.models import QuerySet
 from django.http import FileResponse, HttpResponse, HttpResponseNotModified
 from django_filters import rest_framework as filters
 from drf_spectacular.types import OpenApiTypes
@@ -21,8 +20,9 @@ from releases.api.uploads import ReportParser, files_of
 from releases.attachments import open_report
 from releases.errors import EvidenceRefused
 from releases.models import Evidence, Release
-from releases.models.evidence import LONGEST_NAME
+from releases.models.evidence import LONGEST_NAME, MAX_PATH_LENGTH, EvidenceQuerySet
 from releases.outcomes import EvidenceOutcome
+from releases.replacing import MOST_COUNTING, Upload
 
 
 class FileSerializer(serializers.Serializer[Any]):
@@ -40,6 +40,16 @@ class SignatureSerializer(serializers.Serializer[Any]):
     identity = serializers.CharField(help_text="The name in the certificate; empty for a key.")
     issuer = serializers.CharField()
     at = serializers.CharField(help_text="Empty for a key.")
+
+
+class ReplacedReportSerializer(serializers.Serializer[Any]):
+    """A report that no longer counts."""
+
+    id = serializers.IntegerField()
+    name = serializers.CharField()
+    file_name = serializers.CharField()
+    outcome = serializers.ChoiceField([str(outcome) for outcome in EvidenceOutcome])
+    summary = serializers.CharField()
 
 
 class EvidenceSerializer(serializers.Serializer[Any]):
@@ -75,8 +85,12 @@ class EvidenceSerializer(serializers.Serializer[Any]):
         allow_null=True,
         help_text="The later report that counts instead; null while this one counts.",
     )
+    replaces = ReplacedReportSerializer(
+        many=True, help_text="The earlier reports that this one replaced."
+    )
 
 
+_CLIENT: Final = "gatehouse-cli"
 _FILE: Final = {"type": "string", "format": "binary"}
 
 
@@ -100,14 +114,32 @@ class NewEvidenceSerializer(StrictSerializer):
         max_length=LONGEST_NAME,
         required=False,
         allow_blank=True,
-        help_text="The job or check, such as unit or unit 2/4; it replaces the earlier report of that name. "
-        "Default: what the report says of its suite or tool.",
+        help_text="The job or check, such as unit or unit 2/4; it replaces the earlier report of that name "
+        "unless that is of another tool or subject. Default: what the report says of its suite or tool.",
     )
     file = Files(
         required=False, help_text="The report. Several parts of this name are one report together."
     )
     document = serializers.JSONField(required=False)
     valid_until = Moment(required=False, allow_null=True)
+    sent_with = serializers.RegexField(
+        r"^[0-9a-f]{64}(\s+[0-9a-f]{64})*$",
+        required=False,
+        error_messages={"invalid": "Send SHA-256 hashes in lowercase hex, separated by spaces."},
+        help_text="SHA-256 of every file of the same job, separated by spaces. These are never replaced.",
+    )
+    path = Text(
+        max_length=MAX_PATH_LENGTH,
+        required=False,
+        allow_blank=True,
+        help_text="Where you have the file. Of several matching reports, the one from this path is replaced.",
+    )
+    replaces = serializers.ListField(
+        child=serializers.IntegerField(),
+        required=False,
+        max_length=MOST_COUNTING,
+        help_text="Ids of reports of the same kind to withdraw, whatever their tool and subject.",
+    )
 
     def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:
         """Refuse both, and neither."""
@@ -142,14 +174,21 @@ class EvidenceOf(Endpoint):
     parser_classes = [*Endpoint.parser_classes, ReportParser]
     required_scope = Scope.ARTIFACTS
 
-    def page(self, rows: QuerySet[Evidence]) -> Response:
+    def page(self, rows: EvidenceQuerySet) -> Response:
         """Answer with a page of it."""
-        return self.listed(rows.select_related("added_by"), EvidenceSerializer)
+        return self.listed(rows.with_replaced().select_related("added_by"), EvidenceSerializer)
 
     def add(self, about: ArtifactVersion | Release) -> Response:
         """Add the report in the body."""
         fields = self.body(NewEvidenceSerializer)
         first, *others = files_of(fields)
+        is_client = self.request.headers.get("User-Agent") == _CLIENT
+        upload = Upload(
+            path=fields.get("path", ""),
+            sent_with=frozenset(fields.get("sent_with", "").split()),
+            from_old_client=is_client and "sent_with" not in fields,
+            replaces=fields.get("replaces", ()),
+        )
         try:
             evidence = add_evidence(
                 about,
@@ -159,13 +198,15 @@ class EvidenceOf(Endpoint):
                 others=others,
                 name=fields.get("name", ""),
                 valid_until=fields.get("valid_until"),
+                upload=upload,
                 by=self.caller,
             )
         except EvidenceRefused as refusal:
             if "document" in fields and "file" in refusal.fields:
                 refusal.fields["document"] = refusal.fields.pop("file")  # as its sender calls it
             raise
-        return Response(EvidenceSerializer(evidence).data, status=201)
+        added = Evidence.objects.with_replaced().select_related("added_by").get(pk=evidence.pk)
+        return Response(EvidenceSerializer(added).data, status=201)
 
 
 class VersionEvidenceView(EvidenceOf):
@@ -179,7 +220,7 @@ class VersionEvidenceView(EvidenceOf):
     )
     def get(self, request: Request, pk: int) -> Response:
         """Newest first; the newest of each name counts, and gates read all names of a kind together."""
-        return self.page(Evidence.objects.filter(artifact_version=self._about(pk)))
+        return self.page(Evidence.objects.about_content([self._about(pk).pk]))
 
     @call(
         "evidence",
@@ -238,7 +279,9 @@ class EvidenceView(Endpoint):
     @call("evidence", "Read a report's facts", name="evidence_read", answer=EvidenceSerializer)
     def get(self, request: Request, pk: int) -> Response:
         """By its id."""
-        visible = Evidence.objects.visible_to(self.caller).select_related("added_by")
+        visible = (
+            Evidence.objects.visible_to(self.caller).with_replaced().select_related("added_by")
+        )
         return Response(EvidenceSerializer(one(visible.filter(pk=pk), f"no evidence {pk}")).data)
 
 

@@ -1,6 +1,5 @@
 """What is known of artifact versions: how they were trained, and everything that measured them."""
 
-from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -15,7 +14,7 @@ from releases.gates.reproducible import IMAGE_TAGS, Provenance
 from releases.models import DATA_KINDS, Evidence
 from releases.outcomes import EvidenceOutcome
 from releases.parsers.known import kind_named
-from releases.standing_reports import together
+from releases.standing_reports import group_by_version, together
 
 METRICS: Final = "metrics report"
 FAIRNESS: Final = "fairness report"
@@ -147,11 +146,13 @@ def known_of(
     ids = {version.pk for version in versions}
     records = ModelVersion.objects.filter(artifact_version__in=ids).select_related("model")
     by_version = {each.artifact_version_id: each for each in records}
-    rows = Evidence.objects.counting().filter(artifact_version__in=ids, kind__in={*_KINDS, *kinds})
-    reports: dict[tuple[int | None, str], list[Evidence]] = defaultdict(list)
-    for row in rows.order_by("-id"):
-        if _counts(row, at):
-            reports[row.artifact_version_id, row.kind].append(row)
+    rows = (
+        Evidence.objects.counting()
+        .with_labels()
+        .about_content(ids)
+        .filter(kind__in={*_KINDS, *kinds})
+    )
+    reports = group_by_version(row for row in rows.order_by("-id") if _counts(row, at))
     return {
         version.pk: Known(
             version=version,

@@ -4,6 +4,7 @@ How a statement is applied follows `openvex/go-vex` and Trivy (`pkg/vex`), and i
 a statement about a whole image has to name its digest, and of authors who disagree the worse answer counts.
 """
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
@@ -15,7 +16,7 @@ from packageurl import PackageURL
 from releases.canonical import Json
 from releases.gates.gate import EvidenceSeen, Item
 from releases.outcomes import EvidenceOutcome
-from releases.parsers.excuses.port import EXCUSING
+from releases.parsers.excuses.port import EXCUSING, stated_at
 from releases.parsers.kind import as_list, as_mapping
 from releases.parsers.port import Facts
 
@@ -59,7 +60,9 @@ def without_excused(
         severity = str(each.finding["severity"])
         _take_one(facts, severity)
         _take_one(facts, "total")
-        if each.finding.get("fixed_in"):
+        if not facts.get(severity):
+            fixable[severity] = 0  # also where the format does not say what has a fix
+        elif each.finding.get("fixed_in"):
             _take_one(fixable, severity)
         if each.finding.get("known_exploited"):
             _take_one(facts, "known_exploited")
@@ -96,23 +99,20 @@ def excuse_for(finding: Facts, statements: Sequence[Facts], item: Item) -> Facts
 
     Of one author the latest statement decides; of several authors every one has to excuse it.
     """
-    newest: dict[str, Facts] = {}
-    for each in statements:
-        if not _is_about(each, finding, item):
-            continue
-        author = str(each.get("author", ""))
-        before = newest.get(author)
-        if before is None or _is_later(each, before):
-            newest[author] = each
-    if newest and all(map(_excuses, newest.values())):
-        return next(iter(newest.values()))
-    return None
+    by_author = defaultdict(list)
+    for statement in statements:
+        if _is_about(statement, finding, item):
+            by_author[str(statement.get("author", ""))].append(statement)
+    # Anonymous statements may be of different authors, so none supersedes another.
+    current = by_author.pop("", [])
+    current += [statement for own in by_author.values() for statement in _not_superseded(own)]
+    return current[0] if current and all(map(_excuses, current)) else None
 
 
-def _is_later(statement: Facts, other: Facts) -> bool:
-    now, before = (str(each.get("said_at", "")) for each in (statement, other))
-    # Of two at the same time the worse one counts.
-    return now > before or (now == before and not _excuses(statement))
+def _not_superseded(statements: Sequence[Facts]) -> list[Facts]:
+    """Return one author's latest statements, and those that cannot be ordered because they have no time."""
+    latest = max(filter(None, map(stated_at, statements)), default=None)
+    return [statement for statement in statements if stated_at(statement) in {latest, None}]
 
 
 def _excuses(statement: Facts) -> bool:

@@ -106,6 +106,8 @@ class Period(models.Model):
     under_way = models.CharField(max_length=10, choices=UnderWay, default=UnderWay.FINISH)
     taken_with = models.UUIDField(null=True, blank=True)
     """The same for all that one import took from another calendar."""
+    import_uid = models.CharField(max_length=64, blank=True, default="", db_default="")
+    """SHA-256 of the UID of the calendar event that it was imported from."""
     created_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     created_at = models.DateTimeField(auto_now_add=True)
     lifted_at = models.DateTimeField(null=True, blank=True)

@@ -1,13 +1,18 @@
 """Evidence: typed reports, kept as the bytes that came and the facts read from them."""
 
-from typing import TYPE_CHECKING, Any, Final
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from django.conf import settings
+from django.contrib.postgres.expressions import ArraySubquery
+from django.contrib.postgres.fields import ArrayField
 from django.contrib.postgres.indexes import GinIndex
 from django.db import models
+from django.db.models.functions import JSONObject
 from django.utils import timezone
 
 from catalog.models import ArtifactVersion, Project
+from catalog.prepared_query import Parameter
 from releases.models.release import Release
 from releases.outcomes import EvidenceOutcome
 
@@ -20,6 +25,24 @@ if TYPE_CHECKING:
 LONGEST_NAME: Final = 200
 DATA_KINDS: Final = ("datasets", "dvc")
 """Kinds that name data."""
+MAX_PATH_LENGTH: Final = 500
+
+_LABELS: Final = (
+    "ARRAY(SELECT label.id FROM catalog_artifactversion version JOIN catalog_artifactversion label"
+    " ON label.digest = version.digest AND label.artifact_id = version.artifact_id WHERE version.id = "
+)
+_IDS: Final = ArrayField(models.BigIntegerField())
+
+
+def is_about_content(versions: Iterable[int] | Parameter) -> models.Func:
+    """Return the condition that a report is about one of the versions, or another label of its digest."""
+    return models.Func(
+        models.F("artifact_version"),
+        versions if isinstance(versions, Parameter) else models.Value(list(versions), _IDS),
+        template="%(expressions)s)))",
+        arg_joiner=f" = ANY ({_LABELS}ANY (",
+        output_field=models.BooleanField(),
+    )
 
 
 class EvidenceQuerySet(models.QuerySet["Evidence"]):
@@ -33,6 +56,23 @@ class EvidenceQuerySet(models.QuerySet["Evidence"]):
         """Return what has not run out at that moment (now)."""
         moment = at or timezone.now()
         return self.filter(models.Q(valid_until=None) | models.Q(valid_until__gt=moment))
+
+    def about_content(self, versions: Iterable[int] | Parameter) -> "EvidenceQuerySet":
+        """Return the reports about the versions' digests, whichever label they were uploaded to."""
+        return self.filter(is_about_content(versions))
+
+    def with_labels(self) -> "EvidenceQuerySet":
+        """Annotate ``labels``: the ids of all versions of the artifact that have the report's digest."""
+        template = f"{_LABELS}%(expressions)s)"
+        labels = models.Func(models.F("artifact_version"), template=template, output_field=_IDS)
+        return cast("EvidenceQuerySet", self.annotate(labels=labels))
+
+    def with_replaced(self) -> "EvidenceQuerySet":
+        """Annotate ``replaces``: a short description of each report that this one replaced."""
+        fields = {name: name for name in ("id", "name", "file_name", "outcome", "summary")}
+        replaced = Evidence.objects.filter(replaced_by=models.OuterRef("pk")).order_by("pk")
+        described = ArraySubquery(replaced.values(json=JSONObject(**fields)))
+        return cast("EvidenceQuerySet", self.annotate(replaces=described))
 
     def counting(self) -> "EvidenceQuerySet":
         """Return what gates read: the newest of every name, the oldest first."""
@@ -85,6 +125,8 @@ class Evidence(models.Model):
     """The later report that counts instead; empty as long as this one counts."""
     remainder = models.JSONField(null=True, editable=False)
     """`outcome`, `facts` and `summary` of what still counts, where a part of it ran again later."""
+    spans_labels = models.BooleanField(default=True, db_default=False, editable=False)
+    """False for reports stored while each label had its own reports; see ``group_by_version``."""
     pruned_at = models.DateTimeField(null=True, editable=False)
     """Since when its bytes are gone because their time was over."""
 
@@ -151,6 +193,12 @@ class ReportRun(models.Model):
 
     evidence = models.OneToOneField(Evidence, models.CASCADE, primary_key=True, related_name="run")
     ran = models.BinaryField()
+    tools = ArrayField(models.BigIntegerField(), null=True)
+    """Hashes of ``Parsed.tools``; null until they are read from a report that was stored without them."""
+    subjects = ArrayField(models.BigIntegerField(), default=list, db_default=models.Value([], _IDS))
+    """Hashes of ``Parsed.subjects``."""
+    path = models.CharField(max_length=MAX_PATH_LENGTH, blank=True, default="", db_default="")
+    """Where the sender had the file."""
 
     def __str__(self) -> str:
         return f"what {self.evidence_id} ran"

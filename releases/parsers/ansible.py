@@ -71,7 +71,14 @@ class Ansible(Kind):
         }
         outcome, said = _judged(len(hosts), totals)
         name = text(next(objects(members["plays"]), {}), "play", "name")
-        return Parsed(outcome, facts, said, clip(name, 200), holds_secrets=True)
+        return Parsed(
+            outcome,
+            facts,
+            said,
+            clip(name, 200),
+            holds_secrets=True,
+            subjects=list(as_mapping(members["stats"])),
+        )
 
     def rows(self, facts: Facts) -> Sequence[Row]:
         """Return the tasks that failed."""

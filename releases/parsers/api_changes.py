@@ -71,7 +71,10 @@ class ApiChanges(Kind):
         facts["changes"] = worst_first[:_LISTED]
         said = [f"{counts[name]} {name.replace('_', ' ')}" for name in _COUNTS if counts[name]]
         outcome = EvidenceOutcome.FAIL if counts["breaking"] else EvidenceOutcome.PASS
-        return Parsed(outcome, facts, f"Changes: {', '.join(said) or 'none'}.")
+        tools = {
+            "buf" if str(change["path"]).endswith(".proto") else "oasdiff" for change in changes
+        }
+        return Parsed(outcome, facts, f"Changes: {', '.join(said) or 'none'}.", tools=tools)
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
         """Return the sum, as for several interfaces."""

@@ -18,6 +18,7 @@ from releases.parsers.kind import (
     name_of_all,
     summaries,
     summed,
+    summed_if_known,
     worst,
 )
 from releases.parsers.look import Look
@@ -34,7 +35,7 @@ class ConfigChecks(Kind):
     """Facts: passed, failed, warned, skipped, errors, by_severity, failures."""
 
     kind = "config_checks"
-    version = "2"
+    version = "3"
     title = "Configuration checks"
     report = "report about the configuration"
     hint = "Configuration: Checkov, Trivy, conftest, kube-linter, kube-score or hadolint"
@@ -70,7 +71,7 @@ class ConfigChecks(Kind):
         checked = tool.read(document)
         failures = checked.failures
         facts: dict[str, Json] = {
-            **{name: checked.counts.get(name, 0) for name in COUNTS},
+            **{name: checked.counts.get(name, 0) for name in COUNTS if name not in checked.unknown},
             # Totals that leave out some of what is listed are not believed.
             "failed": max(checked.counts.get("failed", 0), len(failures)),
             "by_severity": dict(Counter(each.severity or "unknown" for each in failures)),
@@ -85,11 +86,23 @@ class ConfigChecks(Kind):
             ],
         }
         outcome, said = _judged(facts)
-        return Parsed(outcome, facts, f"{tool.name}: {said}", tool.name)
+        if checked.says_failed and not facts["failed"]:
+            outcome, said = (
+                EvidenceOutcome.ERROR,
+                "the run failed, but the report lists no failure.",
+            )
+        return Parsed(
+            outcome,
+            facts,
+            f"{tool.name}: {said}",
+            tool.name,
+            tools=(tool.name,),
+            subjects=checked.subjects,
+        )
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
         """Return the sum."""
-        facts = summed(reports, COUNTS)
+        facts = summed_if_known(reports, COUNTS)
         severities = [
             Parsed(one.outcome, as_mapping(one.facts["by_severity"]), "") for one in reports
         ]
@@ -109,8 +122,8 @@ class ConfigChecks(Kind):
 def _judged(facts: Facts) -> tuple[EvidenceOutcome, str]:
     if facts["errors"]:
         return EvidenceOutcome.ERROR, f"{facts['errors']} files could not be read."
-    said = [f"{facts[name]} {name}" for name in COUNTS if facts[name]]
-    if not (facts["passed"] or facts["failed"] or facts["warned"]):
+    said = [f"{facts[name]} {name}" for name in COUNTS if facts.get(name)]
+    if not (facts.get("passed") or facts["failed"] or facts["warned"]):
         return EvidenceOutcome.INCONCLUSIVE, "no rule was asked about anything."
     outcome = EvidenceOutcome.FAIL if facts["failed"] else EvidenceOutcome.PASS
     return outcome, f"{', '.join(said)}."

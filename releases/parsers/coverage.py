@@ -1,7 +1,7 @@
 """Test coverage: how much of the code the tests reach, in the formats of seven tools."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import BinaryIO, Final
 
 from releases.outcomes import EvidenceOutcome
@@ -28,7 +28,7 @@ class Coverage(Kind):
     """Facts: line_percent, lines_covered, lines_total, branch_percent and its counts, files, lowest."""
 
     kind = "coverage"
-    version = "1"
+    version = "2"
     title = "Test coverage"
     report = "report about test coverage"
     hint = "Coverage: Cobertura, JaCoCo, Clover, lcov, coverage.py, Istanbul or Go"
@@ -94,15 +94,6 @@ class Coverage(Kind):
         measured.name = name_of_all(reports)
         return [_parsed(measured)]
 
-    def what_stays(self, earlier: Sequence[Parsed], later: Parsed) -> Iterator[Parsed | None]:
-        """Yield an earlier report where the later one is about other files; else it was measured again."""
-        now = Measured.unpacked(later.ran).files.keys()
-        for report in earlier:
-            is_another = (
-                report.name != later.name or not now & Measured.unpacked(report.ran).files.keys()
-            )
-            yield report if is_another else None
-
 
 def _parsed(measured: Measured) -> Parsed:
     facts = measured.facts()
@@ -114,7 +105,9 @@ def _parsed(measured: Measured) -> Parsed:
         if "branch_percent" in facts:
             said += f" and {facts['branch_percent']:g} % of {facts['branches_total']} branches"
         said += " are covered."
-    return Parsed(outcome, facts, said, measured.name, measured.packed())
+    return Parsed(
+        outcome, facts, said, measured.name, measured.packed(), subjects=list(measured.by_path)
+    )
 
 
 def _read(stream: BinaryIO, limit: int) -> Measured:

@@ -55,12 +55,20 @@ class Measured:
         totals: of all of it, for formats whose files do not hold everything.
         declared_percent: what the report itself says of its lines; shown, never believed.
         name: what the report calls itself.
+        root: the folder that the file names are relative to, where the report names one.
     """
 
     files: _ByName = field(default_factory=dict)
     totals: Counts | None = None
     declared_percent: float | None = None
     name: str = ""
+    root: str = ""
+
+    @property
+    def by_path(self) -> _ByName:
+        """The counts by root and file name: every package has an `__init__.py` of its own."""
+        prefix = f"{self.root}/" if self.root else ""
+        return {f"{prefix}{name}": counts for name, counts in self.files.items()}
 
     @property
     def counts(self) -> Counts:
@@ -88,7 +96,7 @@ class Measured:
 
     def packed(self) -> bytes:
         """Return the counts of the files in few bytes."""
-        files = self.files or {self.name or "all of it": self.counts}
+        files = self.by_path or {self.name or "all of it": self.counts}
         rows = {
             name: [each.lines, each.lines_covered, each.branches, each.branches_covered]
             for name, each in files.items()

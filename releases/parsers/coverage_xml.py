@@ -12,11 +12,16 @@ from releases.parsers.bounded_read import clip
 from releases.parsers.coverage_lines import Lines, count
 from releases.parsers.coverage_measured import Counts, Measured
 from releases.parsers.errors import EvidenceRejected
+from releases.parsers.values import path_tail
 from releases.parsers.xml_feed import feed_xml
 
 _Attributes = Mapping[str, str]
 #: `condition-coverage="50% (1/2)"`
 _OF_BRANCHES: Final = re.compile(r"\((\d{1,9})/(\d{1,9})\)")
+
+_SOURCE: Final = ["sources", "source"]
+_SOURCE_DEPTH: Final = 3
+_MAX_PATH: Final = 1000
 
 _HITS: Final = "How often a line of {} ran"
 
@@ -138,9 +143,12 @@ class _Document:
     def __init__(self) -> None:
         self._path: list[str] = []
         self._reader: _Reader | None = None
+        self._sources: list[str] = []
 
     def start(self, tag: str, attributes: _Attributes) -> None:
         self._path.append(tag.rpartition("}")[2])
+        if len(self._path) == _SOURCE_DEPTH and self._path[1:] == _SOURCE:
+            self._sources.append("")
         if self._reader is None:
             self._reader = _reader_of(self._path[0], attributes)
         else:
@@ -152,10 +160,16 @@ class _Document:
         self._path.pop()
 
     def data(self, text: str) -> None:
-        """Reports say everything in attributes."""
+        """Collect Cobertura's source folders; everything else is in attributes."""
+        if len(self._path) == _SOURCE_DEPTH and self._path[1:] == _SOURCE:
+            self._sources[-1] = (self._sources[-1] + text)[:_MAX_PATH]
 
     def measured(self) -> Measured:
-        return self._reader.measured() if self._reader else Measured()
+        measured = self._reader.measured() if self._reader else Measured()
+        measured.root = ",".join(sorted(set(filter(None, map(path_tail, self._sources)))))[
+            :_MAX_PATH
+        ]
+        return measured
 
 
 def read_xml(stream: BinaryIO, *, limit: int) -> Measured:

@@ -201,6 +201,12 @@ def _legacy_tests(document: _Object) -> Reading:
         name: _legacy_column(name, drift) for each in listed for name, drift in _drift_asked(each)
     }
     tests = tuple(_test(each) for each in listed)
+    declared = _object(_object(document["summary"]).get("by_status"))
+    has_failure = any(test.status in {"fail", "error"} for test in tests)
+    if (declared.get("FAIL") or declared.get("ERROR")) and not has_failure:
+        raise EvidenceRejected(
+            "The summary counts failed tests, but the report lists none. Upload the unfiltered report."
+        )
     return Reading("legacy tests", tuple(columns.values()), tests, text(document.get("timestamp")))
 
 

@@ -57,7 +57,7 @@ class GreatExpectationsParser(Kind):
     """Facts: form, expectations, successful, failed, errors, declared, success, failures, columns."""
 
     kind = "great_expectations"
-    version = "2"
+    version = "3"
     title = "Great Expectations"
     report = "Great Expectations result"
     hint = "Great Expectations: whether the data is as it should be"
@@ -109,7 +109,13 @@ class GreatExpectationsParser(Kind):
         outcome = _outcome(expectations, declared, said_success=said_success)
         name = ", ".join(dict.fromkeys(filter(None, map(_name, suites))))
         summary = _summary(expectations, declared, outcome)
-        return Parsed(outcome, facts, summary, clip(name, LONGEST_NAME))
+        return Parsed(
+            outcome,
+            facts,
+            summary,
+            clip(name, LONGEST_NAME),
+            subjects=list(filter(None, map(_name, suites))),
+        )
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
         """Return the sum."""
@@ -214,7 +220,8 @@ def _outcome(
         return EvidenceOutcome.FAIL
     if not expectations or declared != len(expectations):
         return EvidenceOutcome.INCONCLUSIVE
-    return EvidenceOutcome.PASS if said_success else EvidenceOutcome.FAIL
+    # A gate that reads the counts would pass a `fail` in which every expectation held.
+    return EvidenceOutcome.PASS if said_success else EvidenceOutcome.ERROR
 
 
 def _summary(expectations: Sequence[_Expectation], declared: int, outcome: EvidenceOutcome) -> str:
@@ -237,6 +244,8 @@ def _summary(expectations: Sequence[_Expectation], declared: int, outcome: Evide
     sentence = f"{about}: {', '.join(counts)}."
     if outcome == EvidenceOutcome.INCONCLUSIVE:
         return f"{sentence} The totals declare {declared}: something was lost on the way."
+    if outcome == EvidenceOutcome.ERROR and not raised:
+        return f"{sentence} The result itself reports success: false."
     return sentence
 
 

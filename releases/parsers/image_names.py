@@ -9,6 +9,12 @@ _DIGEST: Final = re.compile(r"@(sha256:[0-9a-f]{64})(?![0-9a-f])")
 _OF_IMAGES: Final = ("pkg:oci/", "pkg:docker/")
 
 
+def repository_of(image: str) -> str:
+    """Return an image reference without its tag and digest, which change from build to build."""
+    folder, slash, name = image.partition("@")[0].rpartition("/")
+    return f"{folder}{slash}{name.partition(':')[0]}"
+
+
 def digests_in(names: Iterable[object]) -> tuple[str, ...]:
     """Return the digests in names such as `registry.example/api@sha256:…`."""
     found = (_DIGEST.search(each) for each in names if isinstance(each, str))

@@ -8,7 +8,7 @@ declares failures and shows none is not a pass.
 """
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from typing import BinaryIO, Final
 
@@ -19,7 +19,7 @@ from releases.parsers.documents import read_document
 from releases.parsers.junit_cases import CaseCounter
 from releases.parsers.junit_runs import Runs, what_stays
 from releases.parsers.junit_tally import MOST_FAILURES, Tally, Verdict
-from releases.parsers.kind import Kind, as_list, name_of_all, summed
+from releases.parsers.kind import Kind, as_list, name_of_all, summed, summed_if_known
 from releases.parsers.look import Look, root_of
 from releases.parsers.port import Facts, Parsed
 from releases.parsers.preset import Preset
@@ -30,6 +30,8 @@ from releases.parsers.values import objects
 from releases.parsers.xml_feed import feed_xml
 from releases.parsers.xml_tree import read_tree
 
+JUNIT_XML: Final = "JUnit XML"
+_RECORDS_RETRIES: Final = "records_retries"
 _BEGINS: Final = 4096
 _BEFORE_TEXT: Final = b"\xef\xbb\xbf\xff\xfe\0 \t\r\n"
 _COUNTS: Final = ("tests", "passed", "failed", "errors", "skipped", "flaky", "duration_seconds")
@@ -45,7 +47,7 @@ class JUnitParser(Kind):
     """Facts: tests, passed, failed, errors, skipped, flaky, duration_seconds, failures (name, message)."""
 
     kind = "junit"
-    version = "2"
+    version = "3"
     title = "Test results"
     report = "JUnit report"
     hint = "Tests: JUnit, NUnit, xUnit, TRX, Robot, TAP, Go, Jest, Cucumber, Playwright, Cypress, pytest, …"
@@ -56,7 +58,8 @@ class JUnitParser(Kind):
         "errors": "tests that ended in an error",
         "skipped": "tests that did not run",
         "flaky": "passed only when tried again",
-        "duration_seconds": "how long it took",
+        "duration_seconds": "how long it took; absent where the report has no times",
+        "records_retries": "false where the format cannot show flaky tests; else absent",
         "failures": "the first 50 that went wrong",
     }
     presets = (
@@ -70,6 +73,8 @@ class JUnitParser(Kind):
     first_facts = _COUNTS
     lists_failures = True
     comes_in_parts = True
+    tracks_cases = True
+    facts_for_rules = (_RECORDS_RETRIES,)
     added_later = {"flaky": 0}
 
     def looks_like(self, look: Look) -> bool:
@@ -90,17 +95,21 @@ class JUnitParser(Kind):
         feed_xml(stream, counter, limit=limit)
         tally, origin = counter.tally, counter.origin
         facts = tally.facts()
-        return Parsed(
-            _outcome(facts, is_whole=not tally.lacks_failures),
-            facts,
-            _summary(facts) + _missing(tally),
-            origin.name,
-            origin.runs(tally).packed(),
-        )
+        outcome = _outcome(facts, is_whole=not tally.lacks_failures)
+        summary = _summary(facts) + _missing(tally)
+        if counter.was_interrupted:
+            outcome, summary = EvidenceOutcome.ERROR, f"pytest was interrupted. {summary}"
+        elif tally.lacks_failures and self.may_be_silent(facts):
+            outcome = EvidenceOutcome.ERROR  # not to be taken for a class that is switched off
+        runs = origin.runs(tally).packed()
+        return Parsed(outcome, facts, summary, origin.name, runs, tools=(JUNIT_XML,))
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
         """Return the sum: the same test in two reports is two tests, such as one for each Python."""
-        facts = summed(reports, _COUNTS)
+        facts = summed(reports, (name for name in _COUNTS if name != "duration_seconds"))
+        facts |= summed_if_known(reports, ("duration_seconds",))
+        if any(_RECORDS_RETRIES in report.facts for report in reports):
+            facts = _without_flaky(facts)
         failures = [failure for each in reports for failure in as_list(each.facts["failures"])]
         facts["failures"] = failures[:MOST_FAILURES]
         # What is silent because all of it was skipped says nothing against the others.
@@ -108,16 +117,16 @@ class JUnitParser(Kind):
             each.outcome != EvidenceOutcome.INCONCLUSIVE or not each.facts["passed"]
             for each in reports
         )
-        runs = [Runs.unpacked(each.ran) for each in reports]
-        return [
-            Parsed(
-                _outcome(facts, is_whole=is_whole),
-                facts,
-                _summary(facts),
-                name_of_all(reports),
-                Runs.of_all(runs).packed(),
-            )
-        ]
+        outcome, summary = _outcome(facts, is_whole=is_whole), _summary(facts)
+        aborted = next((run for run in reports if run.outcome == EvidenceOutcome.ERROR), None)
+        if aborted:
+            outcome, summary = aborted.outcome, f"{summary} In one file: {aborted.summary}"
+        runs = Runs.of_all([Runs.unpacked(report.ran) for report in reports]).packed()
+        return [Parsed(outcome, facts, summary, name_of_all(reports), runs)]
+
+    def as_asked(self, facts: Facts, names: Collection[str]) -> Facts:
+        """Return the facts; `flaky` stays absent where the format cannot show it."""
+        return facts if _RECORDS_RETRIES in facts else super().as_asked(facts, names)
 
     def what_stays(self, earlier: Sequence[Parsed], later: Parsed) -> Iterator[Parsed | None]:
         """Yield for each earlier report the tests that the later one did not run again."""
@@ -165,12 +174,22 @@ def _in_json(stream: BinaryIO, limit: int, *, is_long: bool) -> Ran | None:
     return runner.read(document) if runner else None
 
 
+def _without_flaky(facts: Facts) -> dict[str, Json]:
+    known = {name: value for name, value in facts.items() if name != "flaky"}
+    return {**known, _RECORDS_RETRIES: False}
+
+
 def _of_runner(ran: Ran) -> Parsed:
     tally = ran.tally()
     facts = tally.facts()
+    if not ran.records_retries:
+        facts = _without_flaky(facts)
     outcome, said = _outcome(facts, is_whole=True), _summary(facts)
-    if ran.failure:
-        outcome, said = EvidenceOutcome.ERROR, clip(f"{ran.failure} {said}", 500)
+    failure = ran.failure
+    if not failure and ran.says_failed and not tally.bad:
+        failure = "The runner reports a failed run, but lists no failed test. Check the job's log."
+    if failure:
+        outcome, said = EvidenceOutcome.ERROR, clip(f"{failure} {said}", 500)
     runs = ran.runs(tally).packed()
     return Parsed(outcome, facts, said, ran.name, runs, holds_secrets=ran.holds_secrets)
 
@@ -191,9 +210,13 @@ def _of_rest(report: Parsed, was: Runs, rest: Runs) -> Parsed:
             if id_ in left
         ],
     }
+    if _RECORDS_RETRIES in facts:
+        facts = _without_flaky(facts)
     is_whole = report.outcome != EvidenceOutcome.INCONCLUSIVE or not report.facts["passed"]
     outcome = _outcome(facts, is_whole=is_whole)
     summary = f"{_summary(facts)} The others ran again later."
+    if report.outcome == EvidenceOutcome.ERROR:
+        outcome, summary = report.outcome, report.summary  # a partial rerun does not finish the run
     return replace(report, outcome=outcome, facts=facts, summary=summary, ran=rest.packed())
 
 
@@ -209,7 +232,7 @@ def _summary(facts: Facts) -> str:
     counts = [f"{facts[name]} {word}" for name, word in _WORDS if facts[name]]
     tests = "1 test" if facts["tests"] == 1 else f"{facts['tests']} tests"
     sentence = f"{tests}: {', '.join(counts)}."
-    if facts["flaky"]:
+    if facts.get("flaky"):
         sentence += f" {facts['flaky']} of them passed only when tried again."
     if facts["skipped"] == facts["tests"]:
         return f"{sentence} None of them ran."
@@ -217,7 +240,7 @@ def _summary(facts: Facts) -> str:
 
 
 def _missing(tally: Tally) -> str:
-    if not tally.lacks_failures or not tally.counts[Verdict.PASSED]:
+    if not tally.lacks_failures or not tally.tests:
         return ""
     shown = tally.failed_before or "none"
     return f" The report's totals declare {tally.declared_bad} failed; it shows {shown}."

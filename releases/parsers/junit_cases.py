@@ -30,6 +30,8 @@ _VERDICTS: Final = {
 _FAILED_BEFORE: Final = frozenset({"flakyFailure", "flakyError", "rerunFailure", "rerunError"})
 #: GoogleTest and CTest say it in an attribute.
 _NOT_RUN: Final = frozenset({"notrun", "disabled", "skipped", "suppressed", "ignored"})
+#: Some writers say that a case failed only there.
+_FAILED: Final = frozenset({"fail", "failed", "failure", "error"})
 #: Their reporters write a test that was tried again only once, so a name that is there twice is two tests.
 _WRITE_LAST_TRY: Final = frozenset({"jest tests", "mocha tests", "vitest tests"})
 
@@ -43,6 +45,7 @@ class _Case:
     verdict: Verdict = Verdict.PASSED
     message: str = ""
     failed_before: int = 0
+    says_failed: bool = False
     #: The element whose text is the message, because it has no message attribute.
     listening: str = ""
 
@@ -51,15 +54,23 @@ class _Case:
         return ".".join(filter(None, (self.class_name, self.name))) or self.suite or "(no name)"
 
 
-def _id(suite: str, class_name: str, name: str) -> int:
+def _file_in(attributes: Mapping[str, str]) -> str:
+    return attributes.get("file") or attributes.get("filepath") or ""
+
+
+def _id(suite: str, class_name: str, name: str, file: str) -> int:
     """Return what stands for the test; of a class or module that could not start, for that."""
     place = class_name or name or suite
-    return id_of(place) if not name or name == place else id_of(suite, class_name, name)
+    # pytest reports a module that failed to load as a case named after the module.
+    if not name or (name == place and (not file or suite == "pytest")):
+        return id_of(place)
+    return id_of(file, suite, class_name, name) if file else id_of(suite, class_name, name)
 
 
 @dataclass(slots=True)
 class _Suite:
     name: str
+    file: str
     tests: dict[int, list[Try]] = field(default_factory=dict)
 
 
@@ -69,12 +80,14 @@ class CaseCounter:
     def __init__(self) -> None:
         self.tally = Tally()
         self.origin = Origin()
+        self.was_interrupted = False
         self._depth = 0
         self._suites: list[_Suite] = []
         self._case: _Case | None = None
         #: The attributes of a case that has nothing inside so far: nearly all have nothing, and have passed.
         self._bare: Mapping[str, str] | None = None
-        self._place = ("", "")
+        self._place = ("", "", "")
+        self._file = ""
         self._cases = 0
         self._messages = 0
         self._one_case_a_test = False
@@ -106,7 +119,11 @@ class CaseCounter:
         case = self._case
         if self._bare is not None:
             names = self._bare.get("classname", ""), self._bare.get("name", "")
-            self._keep(*names, PASSED)
+            if not any(names) and self._suites[-1].name == "pytest":
+                # pytest opens a case before the test runs, and names it only when there is a result.
+                self.was_interrupted = True
+            else:
+                self._keep(*names, PASSED)
             self._bare = None
         elif case is not None:
             if case.listening and case.listening == tag.rpartition("}")[2]:
@@ -121,10 +138,12 @@ class CaseCounter:
 
     def _suite(self, name: str, attributes: Mapping[str, str]) -> None:
         own_name = attributes.get("name", "")
-        self._suites.append(_Suite(own_name))
+        outer_file = self._suites[-1].file if self._suites else ""
+        self._suites.append(_Suite(own_name, _file_in(attributes) or outer_file))
         self.origin.add_suite(self._depth, attributes)
         self._one_case_a_test |= own_name.lower() in _WRITE_LAST_TRY
         seconds = seconds_in(attributes)
+        self.tally.is_timed |= seconds is not None
         if self._depth == 1:
             # The schema that Surefire names; it marks tries by elements of their own.
             self._one_case_a_test |= any("surefire" in value for value in attributes.values())
@@ -133,6 +152,8 @@ class CaseCounter:
         elif self._depth == 2:  # noqa: PLR2004 -- directly below the root
             self.tally.suite_seconds += seconds or 0.0
             self.tally.declared_by_suites += declared_bad(attributes)
+        else:
+            self.tally.declared_by_root = max(self.tally.declared_by_root, declared_bad(attributes))
 
     def _beside_cases(self, name: str, attributes: Mapping[str, str]) -> None:
         if name in {"failure", "error"} and self._depth == len(self._suites) + 1:
@@ -146,11 +167,14 @@ class CaseCounter:
         self._cases += 1
         if self._cases > MOST_TESTS:
             raise EvidenceRejected(f"The report has more than {MOST_TESTS} tests.")
-        place = (self._suites[-1].name, attributes.get("classname", ""))
+        self._file = _file_in(attributes) or self._suites[-1].file
+        place = (self._suites[-1].name, attributes.get("classname", ""), self._file)
         if place != self._place:
             self._place = place
             self.origin.add_place(*place)
-        self.tally.case_seconds += seconds_in(attributes) or 0.0
+        if (seconds := seconds_in(attributes)) is not None:
+            self.tally.case_seconds += seconds
+            self.tally.is_timed = True
         if "status" in attributes or "result" in attributes:
             self._case = self._opened(attributes, self._depth)
         else:
@@ -161,6 +185,7 @@ class CaseCounter:
         case = _Case(class_name, name, self._suites[-1].name, depth)
         if any(attributes.get(each, "").lower() in _NOT_RUN for each in ("status", "result")):
             case.verdict = Verdict.SKIPPED
+        case.says_failed = attributes.get("status", "").lower() in _FAILED
         return case
 
     def _inside_case(self, case: _Case, name: str, attributes: Mapping[str, str]) -> None:
@@ -174,7 +199,7 @@ class CaseCounter:
     def _keep(self, class_name: str, name: str, ended: Try) -> None:
         """Keep the case until its suite ends: the same test may come again, tried once more."""
         suite = self._suites[-1]
-        key = _id(suite.name, class_name, name)
+        key = _id(suite.name, class_name, name, self._file)
         if not name or self._one_case_a_test:
             key += len(suite.tests) << 64
         tries = suite.tests.get(key)
@@ -186,6 +211,8 @@ class CaseCounter:
             tries.append(ended)
 
     def _ended(self, case: _Case) -> Try:
+        if case.says_failed and not case.verdict:
+            case.verdict = Verdict.FAILED
         if not case.verdict and not case.failed_before:
             return PASSED
         if not case.verdict.is_bad or self._messages >= _MOST_MESSAGES:

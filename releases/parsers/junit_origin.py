@@ -25,7 +25,7 @@ class Origin:
     suites: list[str] = field(default_factory=list)
     """The names of the suites directly below the root, at most two."""
     places: set[int] = field(default_factory=set)
-    _known: set[tuple[str, str]] = field(default_factory=set)
+    _known: set[tuple[str, str, str]] = field(default_factory=set)
     _began: float = 0
     _ended: float = 0
 
@@ -40,10 +40,10 @@ class Origin:
             self._began = min(self._began or began, began)
             self._ended = max(self._ended, began + (seconds_in(attributes) or 0))
 
-    def add_place(self, suite: str, class_name: str) -> None:
+    def add_place(self, suite: str, class_name: str, file: str) -> None:
         """Take where a test is: its suite, its class, and the module that a class of pytest is in."""
-        if (suite, class_name) not in self._known:
-            self._known.add((suite, class_name))
+        if (suite, class_name, file) not in self._known:
+            self._known.add((suite, class_name, file))
             module = class_name.rpartition(".")[0]
             self.places |= {id_of(name) for name in (suite, class_name, module) if name}
 
@@ -58,10 +58,12 @@ class Origin:
         # Playwright leaves the root's name empty and names the suites after files, which shards may share.
         is_one = len(self.suites) < 2 and self.root_name != ""  # noqa: PLR2004 -- the same
         has_own_name = self.name and self.name.lower() not in _DEFAULTS
+        # Suites of one name in different source files are different suites.
+        files = sorted({file for _, _, file in self._known if file})
         return Runs(
             began=self._began,
             ended=self._ended,
-            suite=id_of(self.name) if is_one and has_own_name else 0,
+            suite=id_of(*files, self.name) if is_one and has_own_name else 0,
             tests=tally.ran,
             places=self.places,
         )

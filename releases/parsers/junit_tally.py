@@ -65,6 +65,7 @@ class Tally:
     failed_before: int = 0
     declared_by_root: int = 0
     declared_by_suites: int = 0
+    is_timed: bool = False
     root_seconds: float | None = None
     suite_seconds: float = 0.0
     case_seconds: float = 0.0
@@ -101,7 +102,7 @@ class Tally:
             "errors": self.counts[Verdict.ERROR],
             "skipped": self.counts[Verdict.SKIPPED],
             "flaky": self.flaky,
-            "duration_seconds": self.duration_seconds,
+            **({"duration_seconds": self.duration_seconds} if self.is_timed else {}),
             "failures": self.failures,
         }
 

@@ -59,6 +59,7 @@ class Kind:
         columns: what stands above the table of `rows`.
         reads_runs: whether several reports can only be read together with what each of them ran.
         comes_in_parts: whether the files of a folder are one report, whatever each calls itself.
+        tracks_cases: whether ``what_stays`` compares reports case by case, so that one can replace many.
         excuses_others: whether it takes findings away from others, which needs a right of its own.
         predicate_types: beginnings of the types of signed statements that hold such a report.
         reads_statements: whether it reads the signed statement itself, and not the report inside.
@@ -79,6 +80,7 @@ class Kind:
     columns: ClassVar[tuple[str, str]] = ("Test", "What it said")
     reads_runs: ClassVar[bool] = False
     comes_in_parts: ClassVar[bool] = False
+    tracks_cases: ClassVar[bool] = False
     excuses_others: ClassVar[bool] = False
     predicate_types: ClassVar[Sequence[str]] = ()
     reads_statements: ClassVar[bool] = False
@@ -126,14 +128,18 @@ class Kind:
     def what_stays(self, earlier: Sequence[Parsed], later: Parsed) -> Iterator[Parsed | None]:
         """Yield for each earlier report what still counts of it when a later one has come.
 
-        Asked where nobody gave them a name. Unless a kind knows better, a report of the same name is the same
-        check run again, and nothing is left of the earlier one, unless the two speak of nothing in common.
+        Called for unnamed reports with the same tool and subject. By default, a report that calls itself
+        the same is a rerun, and nothing is left of the earlier one, unless the two have nothing in common.
         """
-        now = self.speaks_of(later.facts)
+        now = {*later.subjects, *self.speaks_of(later.facts)}
         for report in earlier:
-            before = self.speaks_of(report.facts)
+            before = {*report.subjects, *self.speaks_of(report.facts)}
             is_another = before and now and not before & now
             yield report if report.name != later.name or is_another else None
+
+    def is_newer(self, facts: Facts, other: Facts) -> bool:
+        """Return whether a report is newer than another by its own dates, so the other cannot replace it."""
+        return False
 
     def speaks_of(self, facts: Facts) -> frozenset[str]:
         """Return the names of what a report is about; empty where that is the same for every report."""
@@ -207,6 +213,12 @@ def summaries(reports: Iterable[Parsed]) -> str:
 def summed(reports: Sequence[Parsed], names: Iterable[str]) -> dict[str, Json]:
     """Return the sums of the numbers of these names."""
     return {name: _sum(report.facts.get(name, 0) for report in reports) for name in names}
+
+
+def summed_if_known(reports: Sequence[Parsed], names: Iterable[str]) -> dict[str, Json]:
+    """Return the sums of the numbers that every report has; a sum with an unknown term is absent."""
+    known = [name for name in names if all(name in report.facts for report in reports)]
+    return summed(reports, known)
 
 
 def name_of_all(reports: Iterable[Parsed]) -> str:

@@ -22,7 +22,7 @@ class LlmEvaluation(Kind):
     """Facts: tasks (task, then metric), stderr, samples, limited, shots, versions, model."""
 
     kind = "llm_eval"
-    version = "1"
+    version = "2"
     title = "Benchmarks of a language model"
     report = "report about benchmarks"
     hint = "Language model: results of lm-evaluation-harness"
@@ -64,7 +64,9 @@ class LlmEvaluation(Kind):
         facts: dict[str, Json] = {
             "tasks": {name: each for name, each in tasks.items() if each},
             "stderr": {name: _without(each, is_error=False) for name, each in values.items()},
-            "samples": {name: number(each.get("effective")) or 0 for name, each in samples.items()},
+            "samples": _numbers(
+                {name: counts.get("effective") for name, counts in samples.items()}
+            ),
             "limited": limited,
             "shots": _numbers(as_mapping(members.get("n-shot"))),
             "versions": _numbers(as_mapping(members["versions"])),

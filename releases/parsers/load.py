@@ -27,7 +27,7 @@ class LoadTest(Kind):
     """Facts: requests, failed_requests, error_percent, percentiles in milliseconds, thresholds, endpoints."""
 
     kind = "load"
-    version = "2"
+    version = "3"
     title = "Load test"
     report = "report of a load test"
     hint = "Load: k6, JMeter, Locust or Gatling"
@@ -81,7 +81,15 @@ class LoadTest(Kind):
             load = found
         facts = _facts(load)
         outcome, said = _judged(load, facts)
-        return Parsed(outcome, facts, said, load.tool, holds_secrets=load.holds_secrets)
+        return Parsed(
+            outcome,
+            facts,
+            said,
+            load.tool,
+            holds_secrets=load.holds_secrets,
+            tools=(load.tool,),
+            subjects=list(load.endpoints),
+        )
 
 
 def _is_table(begins: str) -> bool:
@@ -106,8 +114,10 @@ def _facts(load: Load) -> dict[str, Json]:
 
 
 def _numbers(of: Numbers) -> dict[str, Json]:
-    facts: dict[str, Json] = {"requests": of.requests, "failed_requests": of.failed}
-    if of.requests > 0:
+    facts: dict[str, Json] = {"requests": of.requests}
+    if of.failed is not None:
+        facts["failed_requests"] = of.failed
+    if of.failed is not None and of.requests > 0:
         # Rounded up: one request that failed is not none.
         facts["error_percent"] = ceil(of.failed * 10_000 / of.requests) / 100
     facts |= {name: round(of.times[name], 3) for name in TIMES if name in of.times}
@@ -119,7 +129,9 @@ def _numbers(of: Numbers) -> dict[str, Json]:
 def _judged(load: Load, facts: Facts) -> tuple[EvidenceOutcome, str]:
     if load.total.requests <= 0:
         return EvidenceOutcome.INCONCLUSIVE, f"{load.tool} sent no request."
-    said = f"{load.total.requests} requests, {facts['error_percent']:g} % of them failed"
+    said = f"{load.total.requests} requests"
+    if "error_percent" in facts:
+        said += f", {facts['error_percent']:g} % of them failed"
     if "p95_ms" in facts:
         said += f"; 95 % took at most {facts['p95_ms']:g} ms"
     if load.thresholds and load.thresholds[1]:

@@ -33,7 +33,7 @@ class ManifestDiff(Kind):
     """Facts: added, removed, changed, by_kind, removed_objects, images."""
 
     kind = "manifest_diff"
-    version = "1"
+    version = "2"
     title = "Changes in the cluster"
     report = "comparison of manifests"
     hint = "Kubernetes: what an upgrade would change (helm diff --output structured)"
@@ -62,8 +62,11 @@ class ManifestDiff(Kind):
             raise EvidenceRejected(
                 "The report is no comparison of manifests: helm diff upgrade … --output structured."
             )
-        entries = [(_CHANGES.get(text(each, "changeType"), ""), each) for each in objects(document)]
-        real = [(change, each) for change, each in entries if change]
+        # A change type that is unknown here, such as OWNERSHIP, is still a change.
+        real = [
+            (_CHANGES.get(text(entry, "changeType"), "changed"), entry)
+            for entry in objects(document)
+        ]
         counts = Counter(change for change, _ in real)
         removed = [_name(each) for change, each in real if change == "removed"]
         facts: dict[str, Json] = {
@@ -76,7 +79,10 @@ class ManifestDiff(Kind):
         }
         said = ", ".join(f"{counts[name]} {name}" for name in _COUNTS if counts[name])
         sentence = f"{said} in the cluster." if said else "Nothing would change."
-        return Parsed(EvidenceOutcome.PASS, facts, sentence, holds_secrets=True)
+        namespaces = {text(entry, "namespace") for _, entry in real} - {""}
+        return Parsed(
+            EvidenceOutcome.PASS, facts, sentence, holds_secrets=True, subjects=namespaces
+        )
 
     def rows(self, facts: Facts) -> Sequence[Row]:
         """Return what would go."""

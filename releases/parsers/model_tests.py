@@ -121,7 +121,15 @@ class ModelTests(Kind):
         facts = _facts(checks)
         outcome, said = _judged(facts)
         # Data of people and harmful texts stand in what these two write.
-        return Parsed(outcome, facts, f"{tool}: {said}", tool, holds_secrets=tool != "Giskard")
+        return Parsed(
+            outcome,
+            facts,
+            f"{tool}: {said}",
+            tool,
+            holds_secrets=tool != "Giskard",
+            tools=(tool,),
+            subjects={check.name for check in checks},
+        )
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
         """Return the sum."""

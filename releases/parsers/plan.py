@@ -104,7 +104,8 @@ class Plan(Kind):
             raise EvidenceRejected(f"The plan has more than {MOST_CHANGES:,} changes.")
         facts = _facts(plan, changes)
         outcome, said = _judged(plan, facts)
-        return Parsed(outcome, facts, said, holds_secrets=True)
+        addresses = {text(change, "address") for change in changes if change.get("mode") != "data"}
+        return Parsed(outcome, facts, said, holds_secrets=True, subjects=addresses)
 
     def rows(self, facts: Facts) -> Sequence[Row]:
         """Return what would be destroyed."""

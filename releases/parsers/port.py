@@ -1,6 +1,6 @@
 """What a parser of evidence is at least: bytes in, facts and an outcome out."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import BinaryIO, Protocol, TypeAlias
 
@@ -23,6 +23,9 @@ class Parsed:
         holds_secrets: whether such files mostly hold passwords or tokens, so that the bytes are not kept.
         also: kinds as which the same file can be read too, since it holds more than this one reads.
         ran: what was run and how it ended, in the kind's own form, where facts have only its numbers.
+        tools: the programs that wrote it (for VEX, the authors); empty where the format does not say.
+        subjects: what was checked, such as a folder or resource addresses; empty if the format omits it.
+            A report replaces another only if tools and subjects match.
     """
 
     outcome: EvidenceOutcome
@@ -33,6 +36,8 @@ class Parsed:
     about: tuple[str, ...] = ()
     holds_secrets: bool = False
     also: tuple[str, ...] = ()
+    tools: Collection[str] = ()
+    subjects: Collection[str] = ()
 
 
 class Parser(Protocol):

@@ -70,7 +70,9 @@ class QualityGate(Kind):
         else:
             outcome, said = EvidenceOutcome.FAIL, f"Not met: {', '.join(failed) or status}."
         name = text(as_mapping(document).get("project"), "name")
-        return Parsed(outcome, facts, clip(said, 400), clip(name, 200))
+        return Parsed(
+            outcome, facts, clip(said, 400), clip(name, 200), subjects=(name,) if name else ()
+        )
 
 
 def _gate(document: Json) -> Facts:

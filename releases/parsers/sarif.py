@@ -10,6 +10,7 @@ from releases.canonical import Json
 from releases.outcomes import EvidenceOutcome
 from releases.parsers.bounded_read import clip
 from releases.parsers.errors import EvidenceRejected
+from releases.parsers.image_names import repository_of
 from releases.parsers.kind import (
     Flaw,
     Kind,
@@ -46,6 +47,13 @@ MOST_RESULTS: Final = 100_000
 _COUNTED: Final = (*SEVERITIES, UNGRADED)
 _LISTED: Final = 500
 _SHOWN: Final = 50
+_NOTIFICATIONS: Final = (
+    "toolExecutionNotifications",
+    "toolConfigurationNotifications",
+    # SARIF 1.0.0 has them on the run.
+    "toolNotifications",
+    "configurationNotifications",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,7 +74,29 @@ class _Log:
 
     @property
     def tools(self) -> str:
-        return ", ".join(sorted({self._tool(run) for run in self.runs}))
+        return ", ".join(self.tool_names)
+
+    @property
+    def tool_names(self) -> list[str]:
+        return sorted({self._tool(run) for run in self.runs})
+
+    @property
+    def subjects(self) -> list[str]:
+        return list(filter(None, map(_category, self.runs)))
+
+    @property
+    def errors(self) -> int:
+        """Notifications of level `error`: the results are incomplete (2.1.0, 3.20.21 and 3.20.22)."""
+        holders = [
+            *self.runs,
+            *(one for run in self.runs for one in as_objects(run.get("invocations"))),
+        ]
+        return sum(
+            notification.get("level") == "error"
+            for holder in holders
+            for field in _NOTIFICATIONS
+            for notification in as_objects(holder.get(field))
+        )
 
     @property
     def name(self) -> str:
@@ -102,7 +132,7 @@ class SarifParser(Kind):
     """Facts: critical, high, medium, low, ungraded, total, suppressed, tool, findings."""
 
     kind = "sarif"
-    version = "3"
+    version = "4"
     title = "SARIF scan"
     report = "SARIF report"
     hint = "SARIF: what a scanner found; also GitLab's static analysis and search for secrets"
@@ -153,6 +183,8 @@ class SarifParser(Kind):
             _summary(log, counts),
             clip(log.name, 200),
             holds_secrets=quotes_secrets,
+            tools=log.tool_names,
+            subjects=log.subjects,
         )
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
@@ -210,9 +242,7 @@ def _category(run: Object) -> str:
     Of an automation's id the part behind the last slash names one run only (2.1.0, section 3.17.3).
     """
     category = str(as_object(run.get("automationDetails")).get("id", "")).rpartition("/")[0]
-    image = str(as_object(run.get("properties")).get("imageName", "")).partition("@")[0]
-    folder, slash, name = image.rpartition("/")
-    repository = f"{folder}{slash}{name.partition(':')[0]}"
+    repository = repository_of(str(as_object(run.get("properties")).get("imageName", "")))
     return "".join(f" {part.strip('/')}" for part in (category, repository) if part)
 
 
@@ -232,7 +262,7 @@ def _read(document: Json) -> _Log:
 
 
 def _outcome(log: _Log, counts: Counter[str]) -> EvidenceOutcome:
-    if log.gave_up:
+    if log.gave_up or log.errors:
         return EvidenceOutcome.ERROR
     if log.scanned_nothing:
         # Before what other runs found: a rule that allows those must not pass the run that never looked.
@@ -246,6 +276,11 @@ def _summary(log: _Log, counts: Counter[str]) -> str:
     tool = clip(log.tools, 80)
     if log.gave_up:
         return f"{tool} says that it did not finish."
+    if log.errors:
+        return (
+            f"{tool} logged errors while scanning ({log.errors}), so its results are incomplete. "
+            "Fix the errors in the report's notifications and scan again."
+        )
     if log.scanned_nothing:
         return f"{tool} reports no results, not even an empty list: nothing was scanned."
     found = [f"{counts[name]} {name}" for name in _COUNTED if counts[name]]

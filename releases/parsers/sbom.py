@@ -11,6 +11,7 @@ from releases.parsers.boms.port import Bom, Component
 from releases.parsers.bounded_read import clip
 from releases.parsers.documents import read_document
 from releases.parsers.errors import EvidenceRejected
+from releases.parsers.image_names import repository_of
 from releases.parsers.kind import Kind, as_list, as_mapping, name_of_all, summaries, summed, worst
 from releases.parsers.licenses import NOT_STATED, expression_of, ids_in, is_known
 from releases.parsers.look import Look
@@ -97,6 +98,7 @@ class Sbom(Kind):
             _summary(bom, facts),
             clip(bom.name, _LONGEST),
             about=bom.about,
+            subjects=(repository_of(bom.name),) if bom.name else (),
             also=("vulnerabilities",) if bom.vulnerabilities else (),
         )
 

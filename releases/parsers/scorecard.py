@@ -70,4 +70,10 @@ class Scorecard(Kind):
         name = str(facts["repository"])[:200]
         if not decided or score is None or score < 0:
             return Parsed(EvidenceOutcome.INCONCLUSIVE, facts, "No check could be decided.", name)
-        return Parsed(EvidenceOutcome.PASS, {**facts, "score": score}, f"{score:g} of 10.", name)
+        return Parsed(
+            EvidenceOutcome.PASS,
+            {**facts, "score": score},
+            f"{score:g} of 10.",
+            name,
+            subjects=(name,),
+        )

@@ -33,6 +33,14 @@ def texts(value: Json) -> tuple[str, ...]:
     return tuple(each for each in as_list(value) if isinstance(each, str))
 
 
+def path_tail(path: str) -> str:
+    """Return a relative path whole; of an absolute one the last two parts, to drop the checkout folder."""
+    path = path.strip().replace("\\", "/")
+    parts = [part for part in path.split("/") if part not in {"", "."}]
+    is_absolute = path.startswith("/") or path[1:3] == ":/"
+    return "/".join(parts[-2:] if is_absolute else parts)
+
+
 def number(value: Json) -> float | None:
     """Return a number, also one that stands in a text; None for anything else."""
     if isinstance(value, bool) or not isinstance(value, str | int | float):

@@ -1,6 +1,7 @@
 """VEX: statements that a known flaw does not matter here. Whoever adds one needs a right of its own."""
 
 from collections.abc import Sequence
+from datetime import datetime
 from typing import BinaryIO, Final
 
 from releases.canonical import Json
@@ -8,7 +9,7 @@ from releases.outcomes import EvidenceOutcome
 from releases.parsers.bounded_read import clip
 from releases.parsers.errors import EvidenceRejected
 from releases.parsers.excuses import are_excuses, read_excuses
-from releases.parsers.excuses.port import EXCUSING, Excuse
+from releases.parsers.excuses.port import EXCUSING, Excuse, stated_at
 from releases.parsers.kind import (
     Kind,
     Row,
@@ -68,12 +69,25 @@ class Vex(Kind):
             "issued_at": clip(document.issued_at, 40),
             "excuses": [_listed(each, document.author) for each in document.excuses],
         }
+        authors = (document.author,) if document.author else ()
         if not document.excuses:
-            return Parsed(EvidenceOutcome.INCONCLUSIVE, facts, "The report makes no statement.")
+            return Parsed(
+                EvidenceOutcome.INCONCLUSIVE, facts, "The report makes no statement.", tools=authors
+            )
         excused = sum(each.status in EXCUSING for each in document.excuses)
         said = f"{excused} of {len(document.excuses)} statements excuse something"
         by = f", by {clip(document.author, 100)}" if document.author else ""
-        return Parsed(EvidenceOutcome.PASS, facts, f"{said}{by}.")
+        return Parsed(EvidenceOutcome.PASS, facts, f"{said}{by}.", tools=authors)
+
+    def speaks_of(self, facts: Facts) -> frozenset[str]:
+        """Return the vulnerabilities."""
+        statements = map(as_mapping, as_list(facts["excuses"]))
+        return frozenset(str(statement["vulnerability"]).upper() for statement in statements)
+
+    def is_newer(self, facts: Facts, other: Facts) -> bool:
+        """Return whether its latest statement was made after the other report's."""
+        own, others = _latest(facts), _latest(other)
+        return own is not None and others is not None and own > others
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
         """Return all statements."""
@@ -94,6 +108,11 @@ class Vex(Kind):
             )
             for each in map(as_mapping, as_list(facts["excuses"]))
         ]
+
+
+def _latest(facts: Facts) -> datetime | None:
+    instants = (stated_at(as_mapping(statement)) for statement in as_list(facts["excuses"]))
+    return max(filter(None, instants), default=None)
 
 
 def _listed(excuse: Excuse, author: str) -> Json:

@@ -19,6 +19,7 @@ from releases.parsers.kind import (
     name_of_all,
     summaries,
     summed,
+    summed_if_known,
     worst,
 )
 from releases.parsers.look import Look
@@ -26,7 +27,8 @@ from releases.parsers.port import Facts, Parsed
 from releases.parsers.preset import Preset
 from releases.parsers.scanners import SCANNERS, dependency_check, scanner_of
 from releases.parsers.scanners.port import UNKNOWN, Finding, Scan
-from releases.parsers.severity import SEVERITIES
+from releases.parsers.severity import SEVERITIES, severity_of
+from releases.parsers.values import number
 
 LARGEST: Final = 32 * 1024 * 1024
 MOST_FINDINGS: Final = 100_000
@@ -41,7 +43,7 @@ class Vulnerabilities(Kind):
     """Facts: critical, high, medium, low, unknown, total, fixable, suppressed, findings and more."""
 
     kind = "vulnerabilities"
-    version = "2"
+    version = "3"
     title = "Known vulnerabilities"
     report = "report about known vulnerabilities"
     hint = "Vulnerabilities: Trivy, Grype, OSV-Scanner, npm, pip-audit, Snyk and others"
@@ -52,7 +54,7 @@ class Vulnerabilities(Kind):
         "low": "findings that are low",
         "unknown": "findings that nobody graded",
         "total": "all findings",
-        "fixable": "of each severity, those with a fixed version",
+        "fixable": "of each severity, those with a fixed version; absent where the format does not say",
         "suppressed": "left out by the scanner's own rules",
         "excused": "left out by VEX",
         "packages": "packages that were looked at",
@@ -125,16 +127,23 @@ class Vulnerabilities(Kind):
             raise EvidenceRejected(f"The report has more than {MOST_FINDINGS:,} findings.")
         facts = _facts(scan)
         outcome, said = _judged(scan, facts)
-        return Parsed(outcome, facts, said, scan.tool, about=scan.about, also=scan.also)
+        return Parsed(
+            outcome,
+            facts,
+            said,
+            scan.tool,
+            about=scan.about,
+            also=scan.also,
+            tools=(scan.tool,),
+            subjects=scan.subjects,
+        )
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
         """Return the sum: what two scanners found of one flaw counts for both."""
-        facts = summed(reports, (*_COUNTED, "total", "suppressed", "excused"))
+        facts = summed(reports, (*_COUNTED, "total", "excused"))
         fixable = [Parsed(each.outcome, as_mapping(each.facts["fixable"]), "") for each in reports]
-        facts["fixable"] = summed(fixable, _COUNTED)
-        for name in ("known_exploited", "packages", "secrets"):
-            if all(name in each.facts for each in reports):
-                facts |= summed(reports, (name,))
+        facts["fixable"] = summed_if_known(fixable, _COUNTED)
+        facts |= summed_if_known(reports, ("suppressed", "known_exploited", "packages", "secrets"))
         findings = [one for each in reports for one in as_list(each.facts["findings"])]
         findings.sort(key=lambda one: _RANKS[str(as_mapping(one)["severity"])])
         facts["findings"] = findings[:_LISTED]
@@ -173,12 +182,15 @@ def _facts(scan: Scan) -> dict[str, Json]:
     facts: dict[str, Json] = {
         **{name: counts[name] for name in _COUNTED},
         "total": len(findings),
-        "fixable": {name: fixable[name] for name in _COUNTED},
-        "suppressed": scan.suppressed,
+        "fixable": {
+            name: fixable[name] for name in _COUNTED if scan.reports_fixes or not counts[name]
+        },
         "excused": 0,
         "findings": [_listed(each) for each in findings[:_LISTED]],
         "findings_left_out": max(0, len(findings) - _LISTED),
     }
+    if scan.suppressed is not None:
+        facts["suppressed"] = scan.suppressed
     if scan.packages is not None:
         facts["packages"] = scan.packages
     if scan.tells_exploited:
@@ -235,9 +247,25 @@ def _versions(finding: Facts) -> str:
     return f"{there}, fixed in {mended}".lstrip(", ") if mended else str(there)
 
 
+def _unlisted_severity(scan: Scan, facts: Facts) -> str | None:
+    """Return a severity in the scanner's totals that is worse than every finding it lists."""
+    declared = {severity_of(word) for word, count in scan.declared.items() if number(count)}
+    for severity in SEVERITIES:
+        if facts[severity]:
+            break
+        if severity in declared:
+            return severity
+    return None
+
+
 def _judged(scan: Scan, facts: Facts) -> tuple[EvidenceOutcome, str]:
     if scan.failure:
         return EvidenceOutcome.ERROR, clip(scan.failure, 400)
+    if severity := _unlisted_severity(scan, facts):
+        return EvidenceOutcome.ERROR, (
+            f"The totals of {scan.tool} include {severity} findings, but the report lists none. "
+            "Upload the unfiltered report."
+        )
     if scan.nothing_measured:
         return EvidenceOutcome.INCONCLUSIVE, scan.nothing_measured
     counts = [f"{facts[name]} {name}" for name in _COUNTED if facts[name]]

@@ -84,7 +84,8 @@ class WebQuality(Kind):
         said = ", ".join(f"{name.replace('_', ' ')} {score}" for name, score in measured.items())
         if shown and asked and shown != asked:
             said += f". It looked at {shown} and not at {asked}"
-        return Parsed(EvidenceOutcome.PASS, facts, clip(f"{said}.", 400), name)
+        subject = f"{asked} {text(members, 'configSettings', 'formFactor')}"
+        return Parsed(EvidenceOutcome.PASS, facts, clip(f"{said}.", 400), name, subjects=(subject,))
 
 
 def _score(categories: Facts, name: str) -> float | None:

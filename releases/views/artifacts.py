@@ -31,7 +31,7 @@ from releases.forms.changes import (
     MixedReportsForm,
 )
 from releases.models import ChangeRequest, Evidence, Release
-from releases.reports import name_of, reports_about
+from releases.reports import describe_replaced, name_of, reports_about
 from releases.rows import kind_of
 from releases.several_files import SentFile
 from releases.views.releases import ReleasePage, names_where_it_runs
@@ -96,7 +96,7 @@ class ArtifactVersionPage(Page):
             "artifact": version.artifact,
             "project": project,
             "registered_by_kind": kind_of(version.registered_by),
-            **reports_about(version.evidence.all()),
+            **reports_about(Evidence.objects.about_content([version.pk])),
             "releases": releases[:MOST_RELEASES],
             "may_add_evidence": permissions.may(Permission.ADD_EVIDENCE),
             "may_seal": permissions.may(Permission.SEAL_RELEASE),
@@ -157,7 +157,7 @@ class _AddEvidence(PageAction):
             valid_until=fields["valid_until"],
             by=self.caller,
         )
-        return f"{name_of(evidence.kind)}: {evidence.summary}"
+        return f"{name_of(evidence.kind)}: {evidence.summary} {describe_replaced(evidence)}".strip()
 
 
 class _AddMixedReports(PageAction):
@@ -185,6 +185,7 @@ class _AddMixedReports(PageAction):
                     "names": each.names,
                     "kind": name_of(each.evidence.kind) if each.evidence else "",
                     "evidence": each.evidence,
+                    "replaced": describe_replaced(each.evidence) if each.evidence else "",
                     "why_not": each.why_not,
                 }
                 for each in taken

@@ -94,7 +94,7 @@ def test_a_checkpoint_that_ran_nothing_is_inconclusive():
         (suite(expectation()), EvidenceOutcome.PASS),
         (suite(expectation(), expectation(held=False)), EvidenceOutcome.FAIL),
         (suite(expectation(held=False), success=True), EvidenceOutcome.FAIL),
-        (suite(expectation(), success=False), EvidenceOutcome.FAIL),
+        (suite(expectation(), success=False), EvidenceOutcome.ERROR),
         (suite(), EvidenceOutcome.INCONCLUSIVE),
         (suite(declared=12), EvidenceOutcome.INCONCLUSIVE),
         (suite(expectation(), declared=12), EvidenceOutcome.INCONCLUSIVE),

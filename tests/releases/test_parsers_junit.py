@@ -81,7 +81,7 @@ def test_every_dialect_is_counted_by_its_cases(document, outcome, expected, seco
     parsed = parse(document)
     assert parsed.outcome == outcome
     assert counts(parsed) == expected
-    assert parsed.facts["duration_seconds"] == seconds
+    assert parsed.facts.get("duration_seconds") == (seconds or None)
 
 
 def test_failures_are_listed_with_name_and_message():

@@ -148,7 +148,7 @@ def test_one_critical_finding_is_one_whoever_found_it(tool):
     parsed = read(ONE_CRITICAL[tool])
     assert parsed.outcome is FAIL
     assert (parsed.facts["critical"], parsed.facts["total"]) == (1, 1)
-    assert parsed.facts["fixable"]["critical"] == (tool not in _SAY_NO_FIX)
+    assert parsed.facts["fixable"].get("critical") == (None if tool in _SAY_NO_FIX else 1)
 
 
 _FLAW_IN_XML = (

@@ -36,7 +36,11 @@ def _read(document: Json) -> Checked:
         for report in reports
         for each in objects(as_mapping(report.get("results")).get("failed_checks"))
     ]
-    return Checked({**counts, "errors": errors}, failures)
+    return Checked(
+        {**counts, "errors": errors},
+        failures,
+        subjects=[text(report, "check_type") for report in reports if "check_type" in report],
+    )
 
 
 READER: Final = Tool("Checkov", _recognises, _read)

@@ -26,7 +26,11 @@ def _read(document: Json) -> Checked:
         for file in files
         for each in objects(file.get("failures"))
     ]
-    return Checked(counts, failures)
+    return Checked(
+        counts,
+        failures,
+        subjects=[f"{text(file, 'namespace')} {text(file, 'filename')}" for file in files],
+    )
 
 
 READER: Final = Tool("conftest", _recognises, _read)

@@ -22,7 +22,7 @@ def _read(document: Json) -> Checked:
         if is_error:
             where = f"{text(each, 'file')}:{each.get('line')}"
             failures.append(Failure(text(each, "code"), text(each, "message"), where))
-    return Checked(counts, failures)
+    return Checked(counts, failures, unknown=("passed", "skipped"))
 
 
 READER: Final = Tool("hadolint", _recognises, _read)

@@ -23,7 +23,12 @@ def _read(document: Json) -> Checked:
     ]
     broken = {each.rule for each in failures}
     rules = {text(each, "name") or text(each, "Name") for each in objects(members.get("Checks"))}
-    return Checked({"passed": len(rules - broken), "failed": len(failures)}, failures)
+    return Checked(
+        {"passed": len(rules - broken), "failed": len(failures)},
+        failures,
+        unknown=("skipped",),
+        says_failed=text(members, "Summary", "ChecksStatus") == "Failed",
+    )
 
 
 def _object(report: Facts) -> str:

@@ -28,7 +28,9 @@ def _read(document: Json) -> Checked:
                 failures.append(
                     Failure(text(rule, "id"), text(rule, "name"), text(thing, "object_name"))
                 )
-    return Checked(counts, failures)
+    return Checked(
+        counts, failures, subjects=[text(thing, "object_name") for thing in objects(document)]
+    )
 
 
 READER: Final = Tool("kube-score", _recognises, _read)

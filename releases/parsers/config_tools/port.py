@@ -26,10 +26,16 @@ class Checked:
     Attributes:
         counts: how many rules passed, failed, warned, were skipped, and how many files could not be read;
             or findings, where the tool lists only those.
+        unknown: counts that the format does not give.
+        subjects: the files, objects or frameworks that were checked, where the format lists all of them.
+        says_failed: whether the tool's own verdict is a failure.
     """
 
     counts: Mapping[str, int]
     failures: Sequence[Failure] = ()
+    unknown: Sequence[str] = ()
+    subjects: Sequence[str] = ()
+    says_failed: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,6 +11,7 @@ from releases.canonical import Json
 from releases.parsers.config_tools.port import Checked, Failure, Tool
 from releases.parsers.kind import as_mapping
 from releases.parsers.port import Facts
+from releases.parsers.scanners.trivy import subjects_of
 from releases.parsers.severity import severity_of
 from releases.parsers.values import number, objects, text
 
@@ -49,7 +50,7 @@ def _read(document: Json) -> Checked:
         for each in objects(result.get("Misconfigurations"))
         if each.get("Status", "FAIL") == "FAIL"
     ]
-    return Checked(counts, broken)
+    return Checked(counts, broken, subjects=subjects_of(as_mapping(document)))
 
 
 READER: Final = Tool("Trivy", _recognises, _read)

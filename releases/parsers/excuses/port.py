@@ -1,10 +1,22 @@
 """What a statement about a known flaw comes down to, in whichever format it was written."""
 
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from typing import Final
+
+from releases.parsers.port import Facts
 
 EXCUSING: Final = frozenset({"not_affected", "fixed"})
 """Statuses after which a flaw counts no more; `affected` and `under_investigation` do not excuse."""
+
+
+def stated_at(statement: Facts) -> datetime | None:
+    """Return when a stored statement was made; None if it does not say. No offset means UTC."""
+    try:
+        instant = datetime.fromisoformat(str(statement.get("said_at", "")).strip().upper())
+    except ValueError:
+        return None
+    return instant if instant.tzinfo else instant.replace(tzinfo=UTC)
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,6 +5,7 @@ threshold that is `true` was crossed, in the second `ok: true` means that it hel
 """
 
 from collections.abc import Iterator
+from math import ceil
 from typing import Final
 
 from releases.canonical import Json
@@ -65,12 +66,13 @@ def _values(metric: Facts) -> Facts:
     return as_mapping(metric.get("values")) or metric
 
 
-def _failed(rate: Facts, total: int) -> int:
+def _failed(rate: Facts, total: int) -> int | None:
     """Return how many requests failed. `passes` counts those for which "it failed" is true."""
     counted = number(rate.get("passes")) if "passes" in rate else number(rate.get("matches"))
     if counted is not None:
         return int(counted)
-    return round((number(rate.get("rate")) or number(rate.get("value")) or 0) * total)
+    share = number(rate.get("rate", rate.get("value")))
+    return None if share is None else ceil(round(share * total, 6))
 
 
 def _checks(rate: Facts) -> tuple[int, int] | None:

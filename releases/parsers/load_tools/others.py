@@ -5,8 +5,9 @@ Sources: `locustio/locust` stats.py; JMeter's user manual, "Generating Report Da
 """
 
 import csv
+import re
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 from itertools import accumulate
@@ -38,6 +39,9 @@ _OF_GATLING: Final = {
 }  # fmt: skip
 _SECONDS_SINCE_1970: Final = range(10**9, 10**10)
 _OF_A_CONTROLLER: Final = "Number of samples in transaction"
+_COUNT: Final = re.compile(r"\d{1,9}")
+_GROUPED_DIGITS: Final = re.compile(r"[1-9]\d{0,2}[.,]\d{3}")
+"""1.400 is 1400 or 1.4, depending on the spreadsheet that saved it."""
 
 
 def is_locust(document: Json) -> bool:
@@ -75,10 +79,15 @@ def jmeter(document: Json) -> Load:
 def _sampled(of: Facts) -> Numbers:
     return Numbers(
         int(number(of.get("sampleCount")) or 0),
-        int(number(of.get("errorCount")) or 0),
+        _count(of.get("errorCount")),
         _times(of, _OF_JMETER),
         number(of.get("throughput")),
     )
+
+
+def _count(value: Json) -> int | None:
+    count = number(value)
+    return None if count is None else int(count)
 
 
 def is_gatling(document: Json) -> bool:
@@ -103,7 +112,7 @@ def _measured(of: Facts) -> Numbers:
     totals: Facts = {name: as_mapping(each).get("total") for name, each in of.items()}
     return Numbers(
         int(number(counts.get("total")) or 0),
-        int(number(counts.get("ko")) or 0),
+        _count(counts.get("ko")),
         _times(totals, _OF_GATLING),
         number(totals.get("meanNumberOfRequestsPerSecond")),
     )
@@ -158,12 +167,51 @@ def _whole(row: Mapping[str, str], column: str) -> int:
     return int(written)
 
 
+def _locust_times(row: Mapping[str, str]) -> dict[str, float]:
+    """Return the times. Locust writes whole percentiles, so a separator in one is a spreadsheet's."""
+    for column in _OF_LOCUST:
+        if column.endswith("%") and _GROUPED_DIGITS.fullmatch((row.get(column) or "").strip()):
+            _whole(row, column)
+    times = _times(row, _OF_LOCUST)
+    ambiguous = {
+        fact
+        for column, fact in _OF_LOCUST.items()
+        if _GROUPED_DIGITS.fullmatch((row.get(column) or "").strip())
+    }
+    return {fact: value for fact, value in times.items() if fact not in ambiguous}
+
+
+def _requests(rows: Iterable[Mapping[str, str]]) -> Iterator[Mapping[str, str]]:
+    """Yield the rows that count as requests.
+
+    A transaction controller's row repeats the requests inside it. With "Generate parent sample" these have
+    no rows of their own, which shows in counts that the other rows cannot account for: then the
+    transaction's rows count instead.
+    """
+    transactions = defaultdict(list)
+    requests = failures = 0
+    for row in rows:
+        if (row.get("responsemessage") or "").startswith(_OF_A_CONTROLLER):
+            transactions[row.get("label")].append(row)
+        else:
+            requests, failures = requests + 1, failures + _has_failed(row)
+            yield row
+    for runs in transactions.values():
+        samples = sum(int(n) for row in runs for n in _COUNT.findall(row["responsemessage"])[:1])
+        if samples > requests or sum(map(_has_failed, runs)) > failures:
+            yield from runs
+
+
+def _has_failed(row: Mapping[str, str]) -> bool:
+    return (row["success"] or "").strip().lower() != "true"
+
+
 def _of_table(rows: Sequence[Mapping[str, str]]) -> Load:
     found = {
         f"{(row.get('type') or '').strip()} {(row['name'] or '').strip()}".strip(): Numbers(
             _whole(row, "request count"),
             _whole(row, "failure count"),
-            _times(row, _OF_LOCUST),
+            _locust_times(row),
             number(row.get("requests/s", "")),
         )
         for row in rows
@@ -177,16 +225,13 @@ def _of_results(rows: Iterable[Mapping[str, str]]) -> Load:
     failed = Counter[str]()
     every = Counter[float]()
     began, ended = float("inf"), 0.0
-    for row in rows:
-        # A transaction controller counts the requests in it once more.
-        if (row.get("responsemessage") or "").startswith(_OF_A_CONTROLLER):
-            continue
+    for row in _requests(rows):
         label, elapsed = row.get("label") or "", _whole(row, "elapsed")
         at = _milliseconds(row)
         began, ended = min(began, at), max(ended, at + elapsed)
         times[label][elapsed] += 1
         every[elapsed] += 1
-        failed[label] += (row["success"] or "").strip().lower() != "true"
+        failed[label] += _has_failed(row)
     endpoints = {
         label: Numbers(of.total(), failed[label], times_of(of)) for label, of in times.items()
     }
@@ -232,7 +277,7 @@ def _times(
 
 def _sum(each: Iterable[Numbers], times: Mapping[str, float]) -> Numbers:
     parts = list(each)
-    return Numbers(sum(one.requests for one in parts), sum(one.failed for one in parts), times)
+    return Numbers(sum(one.requests for one in parts), sum(one.failed or 0 for one in parts), times)
 
 
 IN_JSON: Final = ((is_locust, locust), (is_jmeter, jmeter), (is_gatling, gatling))

@@ -11,11 +11,12 @@ class Numbers:
     """Of all requests, or of one address.
 
     Attributes:
+        failed: None where the report does not count failures.
         times: only those that the tool wrote; percentiles cannot be made of percentiles.
     """
 
     requests: int
-    failed: int
+    failed: int | None
     times: Mapping[str, float] = field(default_factory=dict)
     per_second: float | None = None
 

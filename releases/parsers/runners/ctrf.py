@@ -39,6 +39,8 @@ def _read(document: Json) -> Ran:
         text(results, "tool", "name"),
         began if start else "",
         max(0, stop - start) / 1000,
+        says_failed=bool(number(summary.get("failed"))),
+        records_retries=True,
     )
 
 
@@ -54,6 +56,7 @@ def _test(test: Facts) -> Test:
         verdict,
         text(test, "message"),
         max(1, retries) if is_flaky else 0,
+        text(test, "filePath") if place else "",
     )
 
 

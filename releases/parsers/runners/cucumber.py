@@ -1,6 +1,7 @@
 """The `json` of Cucumber (`cucumber/cucumber-json-schema`) and of Behave (`behave/formatter/json.py`)."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Final
 
 from releases.canonical import Json
@@ -37,17 +38,24 @@ def _read(document: Json) -> Ran:
     return Ran(
         [test for each in features for test in _scenarios(each)],
         seconds=spent if is_behave else spent / _NANOSECONDS,
+        # Behave marks features and scenarios whose hooks failed, and no step.
+        says_failed=any(
+            text(part, "status") in {"failed", "error", "hook_error"}
+            for feature in features
+            for part in (feature, *objects(feature.get("elements")))
+        ),
     )
 
 
 def _scenarios(feature: Facts) -> Iterator[Test]:
     """Yield the scenarios; a background has no verdict of its own, and its steps belong to the next one."""
     place, before = text(feature, "name"), list[Facts]()
+    file = text(feature, "uri") or text(feature, "location").rpartition(":")[0]
     for each in objects(feature.get("elements")):
         if text(each, "type") == "background":
             before = _steps(each)
             continue
-        yield _test(place, text(each, "name"), [*before, *_steps(each)])
+        yield replace(_test(place, text(each, "name"), [*before, *_steps(each)]), file=file)
         before = []
 
 

@@ -1,6 +1,7 @@
 """Cypress and Mocha: mochawesome's report (`src/mochawesome.js`), and what `cypress.run()` returns."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Final
 
 from releases.canonical import Json
@@ -28,7 +29,13 @@ def _read(document: Json) -> Ran:
     members = as_mapping(document)
     stats = as_mapping(members.get("stats"))
     return Ran(
-        [test for suite in objects(members.get("results")) for test in _tests(suite, "", _DEEPEST)],
+        [
+            replace(test, file=text(suite, "file"))
+            for suite in objects(members.get("results"))
+            for test in _tests(suite, "", _DEEPEST)
+        ],
+        # `other` counts failed hooks.
+        says_failed=any(number(stats.get(total)) for total in ("failures", "other")),
         began=text(stats, "start"),
         seconds=(number(stats.get("duration")) or 0) / 1000,
     )
@@ -67,7 +74,15 @@ def _read_of_module(document: Json) -> Ran:
     ]
     failure = "" if "runs" in members else f"Cypress did not run: {text(members, 'message')}"
     seconds = (number(members.get("totalDuration")) or 0) / 1000
-    return Ran(tests, began=text(members, "startedTestsAt"), seconds=seconds, failure=failure)
+    return Ran(
+        tests,
+        began=text(members, "startedTestsAt"),
+        seconds=seconds,
+        failure=failure,
+        says_failed=bool(number(members.get("totalFailed")))
+        or any(run.get("error") for run in objects(members.get("runs"))),
+        records_retries=True,
+    )
 
 
 READER: Final = Runner("Mochawesome (Cypress, Mocha)", _is_mochawesome, _read)

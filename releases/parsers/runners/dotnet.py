@@ -10,6 +10,7 @@ from typing import Final
 from releases.parsers.junit_attributes import seconds_in
 from releases.parsers.junit_tally import Verdict
 from releases.parsers.runners.port import Ran, Test
+from releases.parsers.values import number, path_tail
 from releases.parsers.xml_tree import Element
 
 _NUNIT: Final = {
@@ -41,6 +42,7 @@ _TRX: Final = {
     "NotRunnable": Verdict.SKIPPED,
 }
 _FINISHED: Final = frozenset({"", "Completed", "Passed", "Failed", "Warning"})
+_FAILED_TOTALS: Final = ("failed", "failures", "error", "errors", "timeout", "aborted")
 _PARTS_OF_A_TIME: Final = (3600, 60, 1)
 
 
@@ -48,7 +50,17 @@ def nunit(root: Element) -> Ran:
     """Read `<test-run>`; what is inconclusive has no verdict and counts as an error."""
     seconds = seconds_in({"time": root.attributes.get("duration", "")}) or 0
     began = root.attributes.get("start-time", "")
-    return Ran(list(_cases(root)), began=began, seconds=seconds)
+    return Ran(
+        list(_cases(root)),
+        began=began,
+        seconds=seconds,
+        says_failed=root.attributes.get("result", "").startswith("Failed")
+        or _declares_failures(root),
+    )
+
+
+def _declares_failures(totals: Element) -> bool:
+    return any(number(totals.attributes.get(name)) for name in _FAILED_TOTALS)
 
 
 def _cases(of: Element) -> Iterator[Test]:
@@ -67,7 +79,10 @@ def _cases(of: Element) -> Iterator[Test]:
 def nunit_2(root: Element) -> Ran:
     """Read `<test-results>`, whose suites have their children in a `<results>` of their own."""
     seconds = seconds_in(root.first("test-suite").attributes) or 0
-    return Ran(list(_cases_of_2(root)), seconds=seconds)
+    failed = root.first("test-suite").attributes.get("result") in {"Failure", "Error"}
+    return Ran(
+        list(_cases_of_2(root)), seconds=seconds, says_failed=failed or _declares_failures(root)
+    )
 
 
 def _cases_of_2(of: Element) -> Iterator[Test]:
@@ -84,7 +99,8 @@ def xunit(root: Element) -> Ran:
     """Read `<assemblies>`, or the only one; errors beside tests are those of fixtures and of the runner."""
     tests: list[Test] = []
     seconds = 0.0
-    for assembly in [root] if root.name == "assembly" else root.each("assembly"):
+    assemblies = [root] if root.name == "assembly" else list(root.each("assembly"))
+    for assembly in assemblies:
         seconds += seconds_in(assembly.attributes) or 0
         tests += [
             Test(
@@ -92,6 +108,7 @@ def xunit(root: Element) -> Ran:
                 test.attributes.get("method") or test.attributes.get("name", ""),
                 _XUNIT.get(test.attributes.get("result", ""), Verdict.ERROR),
                 test.said("failure", "message"),
+                file=path_tail(assembly.attributes.get("name", "")),
             )
             for group in assembly.children
             if group.name in _GROUPS
@@ -106,7 +123,7 @@ def xunit(root: Element) -> Ran:
             )
             for error in assembly.first("errors").children
         ]
-    return Ran(tests, seconds=seconds)
+    return Ran(tests, seconds=seconds, says_failed=any(map(_declares_failures, assemblies)))
 
 
 def trx(root: Element) -> Ran:
@@ -123,6 +140,7 @@ def trx(root: Element) -> Ran:
         began=times.get("start", ""),
         seconds=sum(_seconds(each.attributes.get("duration", "")) for each in results),
         failure="" if said in _FINISHED else f"The run did not finish: {said}.",
+        says_failed=said == "Failed" or _declares_failures(root.first("ResultSummary", "Counters")),
     )
 
 

@@ -33,6 +33,7 @@ class _Package:
     tries: dict[str, list[tuple[Verdict, str]]] = field(default_factory=lambda: defaultdict(list))
     said: str = ""
     failed: bool = False
+    has_ended: bool = False
     seconds: float = 0
 
 
@@ -51,8 +52,19 @@ def go_test(events: Iterable[Json]) -> Ran:
         name = text(event, "Package") or text(event, "ImportPath").partition(" ")[0]
         _take(packages[name], event)
     tests = [test for name, package in packages.items() for test in _tests(name, package)]
+    unfinished = [
+        name
+        for name, package in packages.items()
+        if package.tries and not package.has_ended and not package.running
+    ]
     return Ran(
-        tests, began=began, seconds=max((each.seconds for each in packages.values()), default=0)
+        tests,
+        began=began,
+        seconds=max((each.seconds for each in packages.values()), default=0),
+        failure=f"The report is cut off: package {unfinished[0]} has no result."
+        if unfinished
+        else "",
+        records_retries=True,
     )
 
 
@@ -69,7 +81,7 @@ def _take(package: _Package, event: Facts) -> None:
     elif test and action in _VERDICTS:
         package.tries[test].append((_VERDICTS[action], package.running.pop(test, "")))
     elif action in {*_VERDICTS, "build-fail"}:
-        package.failed = action.endswith("fail")
+        package.failed, package.has_ended = action.endswith("fail"), True
         package.seconds += number(event.get("Elapsed")) or 0
 
 
@@ -89,4 +101,10 @@ def _tests(name: str, package: _Package) -> Iterator[Test]:
             is_explained |= each.is_bad
             yield Test(name, test, each, said, failed)
     if package.failed and not is_explained:
-        yield Test(name, "the package", Verdict.ERROR, package.said or "It could not be built.")
+        yield Test(
+            name,
+            "the package",
+            Verdict.ERROR,
+            package.said or "It could not be built.",
+            is_place=True,
+        )

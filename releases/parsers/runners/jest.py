@@ -19,6 +19,7 @@ _VERDICTS: Final = {
     "todo": Verdict.SKIPPED,
     "disabled": Verdict.SKIPPED,
 }
+_FAILED_TOTALS: Final = ("numFailedTests", "numFailedTestSuites", "numRuntimeErrorTestSuites")
 
 
 def _recognises(document: Json) -> bool:
@@ -35,15 +36,18 @@ def _read(document: Json) -> Ran:
         began=datetime.fromtimestamp(max(0, min(start, 2**32)), UTC).isoformat() if start else "",
         seconds=max(0, max(ends, default=start) - start),
         failure="The run was interrupted." if members.get("wasInterrupted") is True else "",
+        says_failed=members.get("success") is False
+        or any(number(members.get(total)) for total in _FAILED_TOTALS),
+        records_retries=True,
     )
 
 
 def _tests(file: Facts) -> Iterator[Test]:
-    """Yield the tests of a file; one that could not be loaded has none, and says why."""
+    """Yield the tests of a file; a file that failed outside its tests counts as one error."""
     place = text(file, "name")
     tests = list(objects(file.get("assertionResults")))
-    if not tests and text(file, "status") == "failed":
-        yield Test(place, "the file", Verdict.ERROR, text(file, "message"))
+    if text(file, "status") == "failed" and all(test.get("status") != "failed" for test in tests):
+        yield Test(place, "the file", Verdict.ERROR, text(file, "message"), is_place=True)
     for each in tests:
         verdict = _VERDICTS.get(text(each, "status"), Verdict.ERROR)
         tries = int(number(each.get("invocations")) or 1)

@@ -36,6 +36,8 @@ def _read(document: Json) -> Ran:
         failure=f"Playwright could not run everything: {said or 'it does not say why'}"
         if errors
         else "",
+        says_failed=bool(number(stats.get("unexpected"))),
+        records_retries=True,
         holds_secrets=True,
     )
 
@@ -46,6 +48,8 @@ def _tests(suite: Facts, above: str, levels: int) -> Iterator[Test]:
         for test in objects(spec.get("tests")):
             results = list(objects(test.get("results")))
             status = text(test, "status")
+            if results and results[-1].get("status") == "interrupted":
+                status = "interrupted"  # Playwright files it under skipped
             name = f"{text(spec, 'title')} {text(test, 'projectName')}".strip()
             yield Test(
                 place,

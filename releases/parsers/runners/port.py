@@ -19,6 +19,8 @@ class Test:
     Attributes:
         place: the file, class or suite that it is in.
         failed_before: how many tries before the last one failed.
+        file: the source file or assembly, where `place` does not name it.
+        is_place: whether it stands for a failure of the whole place, which any rerun of that place replaces.
     """
 
     place: str
@@ -26,6 +28,8 @@ class Test:
     verdict: Verdict
     message: str = ""
     failed_before: int = 0
+    file: str = ""
+    is_place: bool = False
 
 
 @dataclass(slots=True)
@@ -35,6 +39,8 @@ class Ran:
     Attributes:
         began: as the tool writes it, in RFC 3339.
         failure: a sentence, where the tool says that the run did not finish or did not begin.
+        says_failed: whether the tool's own verdict or totals say that the run failed.
+        records_retries: whether the format shows tests that passed only when they were retried.
         holds_secrets: whether the tool writes the environment or its configuration into the report.
     """
 
@@ -43,17 +49,20 @@ class Ran:
     began: str = ""
     seconds: float = 0
     failure: str = ""
+    says_failed: bool = False
+    records_retries: bool = False
     holds_secrets: bool = False
 
     def tally(self) -> Tally:
         """Return the counts. Tests that only share their name are several tests."""
         if len(self.tests) > MOST_TESTS:
             raise EvidenceRejected(f"The report has more than {MOST_TESTS} tests.")
-        tally = Tally(root_seconds=round(self.seconds, 3))
+        tally = Tally(root_seconds=round(self.seconds, 3), is_timed=self.seconds > 0)
         for number, test in enumerate(self.tests):
             name = clip(f"{test.place}.{test.name}" if test.place else test.name, LONGEST_NAME)
             message = clip(test.message, LONGEST_MESSAGE)
-            key = (number << 64) + id_of("", test.place, test.name)
+            names = (test.place,) if test.is_place else (test.file, test.place, test.name)
+            key = (number << 64) + id_of(*names)
             tally.take(
                 {key: [Try(test.verdict, name, message, test.failed_before)]},
                 hides_failed_tries=False,

@@ -18,6 +18,9 @@ _VERDICTS: Final = {
     "xfailed": Verdict.SKIPPED,
 }
 _EXITS: Final = {2: "was interrupted", 3: "had an internal error", 4: "was called in a wrong way"}
+_CLEAN_EXITS: Final = (0, 5)
+"""5: no tests were collected, which is inconclusive."""
+_STAGES: Final = ("setup", "call", "teardown")
 
 
 def _recognises(document: Json) -> bool:
@@ -35,12 +38,28 @@ def _read(document: Json) -> Ran:
     seconds = number(members.get("duration")) or 0
     ended = number(members.get("created")) or 0
     began = datetime.fromtimestamp(max(0, min(ended - seconds, 2**32)), UTC).isoformat()
-    return Ran(tests, began=began, seconds=seconds, failure=failure, holds_secrets=True)
+    return Ran(
+        tests,
+        began=began,
+        seconds=seconds,
+        failure=failure,
+        says_failed=members.get("exitcode") not in _CLEAN_EXITS
+        or any(
+            number(as_mapping(members.get("summary")).get(total)) for total in ("failed", "error")
+        ),
+        records_retries=True,
+        holds_secrets=True,
+    )
 
 
 def _test(test: Facts) -> Test:
     place, _, name = text(test, "nodeid").partition("::")
-    crashes = [text(test, step, "crash", "message") for step in ("setup", "call", "teardown")]
+    crashes = [text(test, step, "crash", "message") for step in _STAGES]
+    if test.get("outcome") == "rerun":
+        # pytest-rerunfailures: the outcome is the first attempt's, the stages are the last attempt's.
+        stages = {text(test, stage, "outcome") for stage in _STAGES if stage in test}
+        if "call" in test and stages == {"passed"}:
+            return Test(place, name, Verdict.PASSED, failed_before=1)
     verdict = _VERDICTS.get(text(test, "outcome"), Verdict.ERROR)
     return Test(place, name, verdict, next(filter(None, crashes), ""))
 

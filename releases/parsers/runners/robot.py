@@ -24,7 +24,14 @@ def robot(root: Element) -> Ran:
     seconds = seconds_in({"time": suite.first("status").attributes.get("elapsed", "")}) or 0
     began = suite.first("status").attributes.get("start", "")
     tests = [test for each in root.each("suite") for test in _tests(each, "")]
-    return Ran(tests, suite.attributes.get("name", ""), began, seconds)
+    # A failed suite teardown fails the suite, and leaves its tests marked as passed.
+    says_failed = any(map(_has_failed, root.each("suite")))
+    return Ran(tests, suite.attributes.get("name", ""), began, seconds, says_failed=says_failed)
+
+
+def _has_failed(suite: Element) -> bool:
+    failed = suite.first("status").attributes.get("status") == "FAIL"
+    return failed or any(map(_has_failed, suite.each("suite")))
 
 
 def _tests(suite: Element, above: str) -> Iterator[Test]:

@@ -29,6 +29,7 @@ SCANNERS: Final[tuple[Scanner, ...]] = (
     npm.READER,
     npm.READER_OF_6,
     npm.READER_OF_YARN,
+    npm.READER_OF_YARN_4,
     pip_audit.READER,
     snyk.READER,
     dependency_check.READER,

@@ -17,9 +17,15 @@ def _recognises(document: Json) -> bool:
 def _read(document: Json) -> Scan:
     members = as_mapping(document)
     looked_at = int(number(as_mapping(members.get("lockfile")).get("dependency-count")) or 0)
+    result = as_mapping(members.get("vulnerabilities"))
+    findings = list(map(_finding, objects(result.get("list"))))
+    is_unlisted = result.get("found") is True and not findings
     return Scan(
         "cargo-audit",
-        list(map(_finding, objects(as_mapping(members.get("vulnerabilities")).get("list")))),
+        findings,
+        failure="cargo-audit found vulnerabilities, but the report lists none."
+        if is_unlisted
+        else "",
         packages=looked_at,
         nothing_measured="" if looked_at else "cargo-audit looked at no dependency.",
         database_at=text(members, "database", "last-updated"),

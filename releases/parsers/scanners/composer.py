@@ -22,6 +22,7 @@ def _read(document: Json) -> Scan:
         "Composer",
         list(map(_finding, _advisories(members.get("advisories")))),
         suppressed=len(list(_advisories(members.get("ignored-advisories")))),
+        reports_fixes=False,
         failure=f"Composer could not ask {unreachable[0]}." if unreachable else "",
     )
 

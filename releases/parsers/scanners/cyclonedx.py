@@ -5,9 +5,11 @@ from typing import Final
 
 from releases.canonical import Json
 from releases.parsers.boms.cyclonedx import components_of, read
+from releases.parsers.image_names import repository_of
 from releases.parsers.kind import as_list, as_mapping
 from releases.parsers.port import Facts
-from releases.parsers.scanners.port import Finding, Scan, Scanner, severity
+from releases.parsers.scanners.port import UNKNOWN, Finding, Scan, Scanner
+from releases.parsers.severity import SEVERITIES, severity_in_cvss_2, severity_of
 from releases.parsers.values import number, objects, text
 
 #: What its own analysis says is none: specification, `impactAnalysisState`.
@@ -31,13 +33,22 @@ def _read(document: Json) -> Scan:
         packages=len(parts) or None,
         nothing_measured="" if parts or flaws else "The document lists neither component nor flaw.",
         about=read(document).about,
+        reports_fixes=False,
+        subjects=[name]
+        if (name := repository_of(text(members, "metadata", "component", "name")))
+        else [],
     )
+
+
+def _severity(rating: Facts) -> str | None:
+    by_score = severity_in_cvss_2 if rating.get("method") == "CVSSv2" else severity_of
+    return severity_of(rating.get("severity")) or by_score(rating.get("score"))
 
 
 def _findings(flaw: Facts, parts: Mapping[str, Facts]) -> Iterator[Finding]:
     ratings = list(objects(flaw.get("ratings")))
     scores = [score for each in ratings if (score := number(each.get("score"))) is not None]
-    said = [each.get("severity") for each in ratings]
+    rated = set(map(_severity, ratings))
     for affected in list(objects(flaw.get("affects"))) or [{}]:
         reference = text(affected, "ref")
         part = parts.get(reference, {})
@@ -45,7 +56,7 @@ def _findings(flaw: Facts, parts: Mapping[str, Facts]) -> Iterator[Finding]:
             text(flaw, "id"),
             text(part, "name") or reference,
             text(part, "version"),
-            severity(*said, *scores),
+            next((severity for severity in SEVERITIES if severity in rated), UNKNOWN),
             aliases=tuple(text(each, "id") for each in objects(as_list(flaw.get("references")))),
             purl=text(part, "purl"),
             score=max(scores, default=None),

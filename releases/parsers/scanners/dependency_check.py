@@ -29,6 +29,8 @@ def _read(document: Json) -> Scan:
         [finding for package in packages for finding in _findings(package)],
         suppressed=sum(len(as_list(each.get("suppressedVulnerabilities"))) for each in packages),
         packages=len(packages),
+        reports_fixes=False,
+        subjects=[name] if (name := text(members, "projectInfo", "name")) else [],
         nothing_measured="" if packages else "dependency-check looked at no dependency.",
         failure="An analyser of dependency-check died, and its findings are missing."
         if died
@@ -70,6 +72,7 @@ def from_xml(root: Element) -> Json:
     information = root.first("scanInfo")
     return {
         "reportSchema": "",
+        "projectInfo": {"name": root.said("projectInfo", "name")},
         "scanInfo": {
             "dataSource": [
                 {"timestamp": each.said("timestamp")} for each in information.each("dataSource")

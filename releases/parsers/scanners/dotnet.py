@@ -8,7 +8,7 @@ from releases.parsers.errors import EvidenceRejected
 from releases.parsers.kind import as_mapping
 from releases.parsers.port import Facts
 from releases.parsers.scanners.port import Finding, Scan, Scanner, severity
-from releases.parsers.values import objects, text
+from releases.parsers.values import objects, path_tail, text
 
 _LISTS: Final = ("topLevelPackages", "transitivePackages")
 
@@ -30,6 +30,8 @@ def _read(document: Json) -> Scan:
     return Scan(
         "NuGet",
         [finding for project in projects for finding in _findings(project)],
+        reports_fixes=False,
+        subjects=[path_tail(text(project, "path")) for project in projects],
         nothing_measured="" if projects else "NuGet looked at no project.",
         failure=f"NuGet could not look everywhere: {problems[0]}" if problems else "",
     )

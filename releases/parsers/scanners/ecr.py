@@ -32,6 +32,9 @@ def _read(document: Json) -> Scan:
             *(one for each in enhanced for one in _enhanced(each)),
         ],
         failure=failure,
+        reports_fixes=not found.get("findings"),  # basic scanning names no fixed versions
+        declared=as_mapping(found.get("findingSeverityCounts")),
+        subjects=[digest] if (digest := text(members, "imageId", "imageDigest")) else [],
         database_at=text(found, "vulnerabilitySourceUpdatedAt"),
         about=digests_in([f"@{text(members, 'imageId', 'imageDigest')}"]),
     )

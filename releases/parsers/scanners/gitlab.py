@@ -32,6 +32,7 @@ def _read(document: Json) -> Scan:
         text(scan, "scanner", "name") or "a scanner of GitLab",
         list(map(_finding, objects(members.get("vulnerabilities")))),
         packages=looked_at or None,
+        subjects=[kind] if (kind := text(scan, "type")) else [],
         nothing_measured="" if members.get("vulnerabilities") else nothing,
         failure="The scan says that it failed." if scan.get("status") == "failure" else "",
     )

@@ -4,11 +4,13 @@ from collections.abc import Iterator
 from typing import Final
 
 from releases.canonical import Json
-from releases.parsers.image_names import digests_in
+from releases.parsers.image_names import digests_in, repository_of
 from releases.parsers.kind import as_list, as_mapping
 from releases.parsers.port import Facts
 from releases.parsers.scanners.port import Finding, Scan, Scanner, severity
 from releases.parsers.values import number, objects, text, texts
+
+_SCHEMA_WITH_KEV: Final = 6
 
 
 def _recognises(document: Json) -> bool:
@@ -40,9 +42,25 @@ def _read(document: Json) -> Scan:
         suppressed=len(as_list(members.get("ignoredMatches"))),
         nothing_measured=nothing,
         database_at=_built(as_mapping(members.get("descriptor"))),
-        tells_exploited=True,
+        tells_exploited=not matches or _knows_exploited(members, matches),
+        subjects=_subjects(as_mapping(members.get("source"))),
         about=_about(as_mapping(as_mapping(members.get("source")).get("target"))),
     )
+
+
+def _knows_exploited(members: Facts, matches: list[Facts]) -> bool:
+    """Return whether Grype looked up CISA's catalog: its database has that, and EPSS, since schema 6."""
+    schema = text(members, "descriptor", "db", "status", "schemaVersion").removeprefix("v")
+    return (number(schema.partition(".")[0]) or 0) >= _SCHEMA_WITH_KEV or any(
+        {"knownExploited", "epss", "risk"} & as_mapping(match.get("vulnerability")).keys()
+        for match in matches
+    )
+
+
+def _subjects(source: Facts) -> list[str]:
+    image = repository_of(text(source, "target", "userInput"))
+    name = f"{image} {text(source, 'target', 'architecture')}" if image else text(source, "target")
+    return [name] if name else []
 
 
 def _about(target: Facts) -> tuple[str, ...]:

@@ -1,4 +1,4 @@
-"""`npm audit --json` of npm 7 and later, of npm 6 and pnpm, and `yarn audit --json`."""
+"""`npm audit --json` of npm and pnpm, `yarn audit --json` and `yarn npm audit --json`."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -7,9 +7,10 @@ from releases.canonical import Json
 from releases.parsers.kind import as_list, as_mapping
 from releases.parsers.port import Facts
 from releases.parsers.scanners.port import Finding, Scan, Scanner, severity
-from releases.parsers.values import number, objects, text
+from releases.parsers.values import number, objects, text, texts
 
 _NOTHING: Final = "The audit looked at no dependency."
+_YARN_LINES: Final = frozenset({"auditAdvisory", "auditSummary", "info", "warning", "error"})
 
 
 def _is_of_7(document: Json) -> bool:
@@ -36,6 +37,7 @@ def _read(document: Json) -> Scan:
             for package in as_mapping(members.get("vulnerabilities")).values()
             for finding in _advisories(as_mapping(package))
         ],
+        declared=as_mapping(as_mapping(members.get("metadata")).get("vulnerabilities")),
         packages=int(looked_at or 0),
         nothing_measured="" if looked_at else _NOTHING,
     )
@@ -69,6 +71,7 @@ def _read_of_6(document: Json) -> Scan:
     return Scan(
         "npm audit",
         [_advisory(as_mapping(each)) for each in as_mapping(members.get("advisories")).values()],
+        declared=as_mapping(as_mapping(members.get("metadata")).get("vulnerabilities")),
         packages=int(looked_at or 0),
         nothing_measured="" if looked_at else _NOTHING,
     )
@@ -90,25 +93,49 @@ def _advisory(advisory: Facts) -> Finding:
 def _is_of_yarn(document: Json) -> bool:
     """Yarn writes a document on each line; the reader of files makes a list of them."""
     return isinstance(document, list) and any(
-        text(each, "type") in {"auditAdvisory", "auditSummary"} for each in document
+        text(each, "type") in _YARN_LINES and "data" in as_mapping(each) for each in document
     )
 
 
 def _read_of_yarn(document: Json) -> Scan:
     lines = list(objects(document))
     summary = next(
-        (as_mapping(each["data"]) for each in lines if each.get("type") == "auditSummary"), {}
+        (as_mapping(each.get("data")) for each in lines if each.get("type") == "auditSummary"), {}
     )
     looked_at = number(summary.get("totalDependencies"))
     found = [each for each in lines if each.get("type") == "auditAdvisory"]
+    errors = [text(line, "data") for line in lines if line.get("type") == "error"]
     return Scan(
         "yarn audit",
         [_advisory(as_mapping(as_mapping(each.get("data")).get("advisory"))) for each in found],
+        declared=as_mapping(summary.get("vulnerabilities")),
+        failure=f"yarn audit failed: {errors[0]}" if errors else "",
         packages=int(looked_at or 0),
         nothing_measured="" if looked_at else _NOTHING,
     )
 
 
+def _is_yarn_4(document: Json) -> bool:
+    lines = document if isinstance(document, list) else [document]
+    return bool(lines) and all(
+        {"ID", "Severity"} <= as_mapping(as_mapping(line).get("children")).keys() for line in lines
+    )
+
+
+def _read_yarn_4(document: Json) -> Scan:
+    """Read one advisory per line (`yarnpkg/berry` plugin-npm-cli, commands/npm/audit.ts)."""
+    findings = []
+    for line in objects(document if isinstance(document, list) else [document]):
+        advisory = as_mapping(line["children"])
+        name = text(advisory, "URL").rpartition("/")[2] or str(advisory["ID"])
+        findings += [
+            Finding(name, text(line, "value"), version, severity(advisory["Severity"]))
+            for version in texts(advisory.get("Tree Versions")) or ("",)
+        ]
+    return Scan("yarn audit", findings, reports_fixes=False)
+
+
+READER_OF_YARN_4: Final = Scanner("yarn npm audit", _is_yarn_4, _read_yarn_4)
 READER: Final = Scanner("npm audit", _is_of_7, _read)
 READER_OF_6: Final = Scanner("npm audit 6 and pnpm audit", _is_of_6, _read_of_6)
 READER_OF_YARN: Final = Scanner("yarn audit", _is_of_yarn, _read_of_yarn)

@@ -1,6 +1,6 @@
 """What a scanner's report comes down to, whoever wrote it."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -36,10 +36,14 @@ class Scan:
     """One report.
 
     Attributes:
+        suppressed: None where the format does not list what the scanner's own rules left out.
         packages: how many were looked at; None where the report does not say.
         nothing_measured: a sentence, where an empty list of findings says nothing.
         failure: a sentence, where the scanner says that it did not finish.
         tells_exploited: whether the scanner looks that up at all.
+        reports_fixes: whether the format says which findings have a fixed version.
+        declared: the scanner's own totals by severity, where the format has them.
+        subjects: what was scanned, where the format says.
         secrets: passwords and keys that were found in files; None for scanners that do not look for them.
         also: other kinds as which the same report can be read.
         about: digests by which it names the image that it looked at.
@@ -47,12 +51,15 @@ class Scan:
 
     tool: str
     findings: Sequence[Finding] = ()
-    suppressed: int = 0
+    suppressed: int | None = None
     packages: int | None = None
     nothing_measured: str = ""
     failure: str = ""
     database_at: str = ""
     tells_exploited: bool = False
+    reports_fixes: bool = True
+    declared: Mapping[str, Json] = field(default_factory=dict)
+    subjects: Sequence[str] = ()
     about: tuple[str, ...] = ()
     secrets: int | None = None
     also: tuple[str, ...] = ()

@@ -23,7 +23,12 @@ def _recognises(document: Json) -> bool:
 
 def _read(document: Json) -> Scan:
     projects = list(objects(document if isinstance(document, list) else [document]))
+    subjects = [_subject(project) for project in projects]
+    # `snyk container test` lists the program's own packages beside those of the operating system.
+    projects += [app for project in projects for app in objects(project.get("applications"))]
     errors = [text(each, "error") for each in projects if "error" in each]
+    if any(map(_fails_without_findings, projects)):
+        errors.append("a project is marked as not ok, but no finding is listed for it.")
     looked_at = sum(int(number(each.get("dependencyCount")) or 0) for each in projects)
     return Scan(
         "Snyk",
@@ -32,9 +37,19 @@ def _read(document: Json) -> Scan:
             len(as_list(as_mapping(each.get("filtered")).get("ignore"))) for each in projects
         ),
         packages=looked_at,
+        subjects=list(filter(None, subjects)),
         nothing_measured="" if looked_at else "Snyk looked at no dependency.",
         failure=f"Snyk failed: {errors[0] or 'it does not say why'}" if errors else "",
     )
+
+
+def _subject(project: Facts) -> str:
+    return f"{text(project, 'projectName')} {text(project, 'displayTargetFile')}".strip()
+
+
+def _fails_without_findings(project: Facts) -> bool:
+    parts = (project, *objects(project.get("applications")))
+    return project.get("ok") is False and not any(part.get("vulnerabilities") for part in parts)
 
 
 def _findings(project: Facts) -> Iterator[Finding]:

@@ -5,7 +5,7 @@ from typing import Final
 
 from releases.canonical import Json
 from releases.parsers.errors import EvidenceRejected
-from releases.parsers.image_names import digests_in
+from releases.parsers.image_names import digests_in, repository_of
 from releases.parsers.kind import as_list, as_mapping
 from releases.parsers.port import Facts
 from releases.parsers.scanners.port import Finding, Scan, Scanner, severity
@@ -53,9 +53,21 @@ def _read(document: Json) -> Scan:
         nothing_measured=nothing,
         secrets=sum(len(as_list(each.get("Secrets"))) for each in results),
         also=("config_checks",) if any(each.get("Class") == "config" for each in results) else (),
+        subjects=subjects_of(members),
         # `ImageID` is the digest of the configuration and not of what is pulled.
         about=digests_in(as_list(as_mapping(members.get("Metadata")).get("RepoDigests"))),
     )
+
+
+def subjects_of(report: Facts) -> list[str]:
+    """Return what was scanned: an image with its architecture, or a folder."""
+    name = text(report, "ArtifactName")
+    if report.get("ArtifactType") == "container_image":
+        name = f"{repository_of(name)} {text(report, 'Metadata', 'ImageConfig', 'architecture')}"
+    elif name == ".":
+        # Every folder is called that from inside; the files found in it say more.
+        return [text(result, "Target") for result in objects(report.get("Results"))]
+    return [name] if name else []
 
 
 def _is_of_packages(result: Facts) -> bool:
