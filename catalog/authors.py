@@ -11,6 +11,8 @@ MOST_AUTHORS: Final = 500
 _KNOWN: Final = ("name", "email", "login")
 MLFLOW: Final = "mlflow"
 """An author's name in MLflow; only the sync with MLflow says it."""
+BEFORE_START: Final = "before_start"
+"""Marks an author whose commits all precede the repository's starting commit."""
 _LONGEST: Final = 254
 
 # As git writes people: Dana Doe <dana@example.com>.

@@ -10,9 +10,25 @@ from audit.record import record
 from catalog.audit_events import CatalogEvent
 from catalog.grants import sync_grants
 from catalog.members import describe, private_name
-from catalog.models import Deputy, Membership, Project, the_portal
+from catalog.models import Deputy, Membership, Project, User, the_portal
+from catalog.statement import rows_of
 
 SHOWN_WITH = ("absence", "stands_for__role", "stands_for__project", "person", "membership__role")
+
+# Policies belong to the app above, so their table is named here (docs/adr/0001).
+_NAMED_IN_A_POLICY = """
+SELECT FROM releases_policyversion
+WHERE published_at IS NOT NULL AND (
+    jsonb_path_query_array(document, '$.**.users[*]') ? %(username)s
+    OR jsonb_path_query_array(document, '$.**.teams[*]') ?| %(teams)s::text[]
+) LIMIT 1
+"""
+
+
+def is_named_in_a_policy(person: User) -> bool:
+    """Return whether an approval rule names the person or their team, so that a role cannot replace them."""
+    teams = list(person.teams.values_list("slug", flat=True))
+    return bool(rows_of(_NAMED_IN_A_POLICY, {"username": person.username, "teams": teams}))
 
 
 def to_begin() -> "QuerySet[Deputy]":

@@ -2,7 +2,7 @@
 
 from django.db.models import Q, QuerySet
 
-from catalog.models import Membership, Role, Team, User
+from catalog.models import Membership, Project, Role, Team, User
 from catalog.nudges import REEVALUATE_PROJECT, nudge
 
 
@@ -15,6 +15,17 @@ def projects_of(account: User) -> QuerySet[Membership, int]:
 def reevaluate_projects_of(account: User) -> None:
     """Let what waits where the account may sign be looked at again: who wrote it may read otherwise now."""
     for project_id in projects_of(account):
+        nudge(REEVALUATE_PROJECT, project_id)
+
+
+def reevaluate_authorship(account: User) -> None:
+    """Re-evaluate the requests that a new or removed name of the account can affect.
+
+    Bots and former employees author commits in projects where they have no role, so this includes every
+    project with a blocked request.
+    """
+    blocked = Project.objects.filter(change_requests__state="blocked").values_list("pk", flat=True)
+    for project_id in sorted({*projects_of(account), *blocked.distinct()}):
         nudge(REEVALUATE_PROJECT, project_id)
 
 

@@ -12,7 +12,7 @@ from typing import Final, TypeAlias
 import orjson
 from django.db.models.functions import Lower
 
-from catalog.authors import MLFLOW, cleaned, login_in
+from catalog.authors import BEFORE_START, MLFLOW, cleaned, login_in
 from catalog.models import ArtifactKind, ArtifactVersion, Identity, IdentityKind, User
 from catalog.statement import rows_of
 from releases.brought import BROUGHT, TRAINED
@@ -51,6 +51,8 @@ class Authors:
     Attributes:
         known: account → what they did.
         unknown: a sentence each.
+        has_former_authors: whether authors without an account were ignored, because all their commits
+            precede the repository's starting commit.
         known_before, unknown_before: the same as it was found when fewer were taken for authors: only those
             of the release's own versions, by the very words of CI. What was signed then goes on standing.
     """
@@ -59,6 +61,7 @@ class Authors:
     unknown: tuple[str, ...]
     known_before: frozenset[int] = frozenset()
     unknown_before: tuple[str, ...] = ()
+    has_former_authors: bool = False
 
     def as_before(self) -> "Authors":
         """Return what the gate said then."""
@@ -111,14 +114,20 @@ def authors_of(versions: Iterable[ArtifactVersion], along: Sequence[Credit] = ()
     for credit in credited:
         if (person := _person(credit, accounts)) is not None:
             known.setdefault(person, _part_in(credit))
+    unmatched = [credit for credit in credited if _person(credit, accounts) is None]
     own = [credit for credit in credited if not credit.comes_along]
     plain = [credit for credit in own if _is_plain(credit, accounts)]
     return Authors(
         known=known,
-        unknown=tuple(_nobody_known(each) for each in credited if _person(each, accounts) is None),
+        unknown=tuple(_nobody_known(each) for each in unmatched if not _is_before_start(each)),
+        has_former_authors=any(map(_is_before_start, unmatched)),
         known_before=frozenset(_person(each, accounts) or 0 for each in plain),
         unknown_before=tuple(_nobody_known(each) for each in own if each not in plain),
     )
+
+
+def _is_before_start(credit: Credit) -> bool:
+    return isinstance(credit.author, Mapping) and BEFORE_START in credit.author
 
 
 def _credits_of(version: ArtifactVersion) -> list[Credit]:

@@ -20,11 +20,6 @@ ON CONFLICT DO NOTHING
 
 def keep_contributors(change_request: ChangeRequest, evaluation: Evaluation) -> None:
     """Bring them up to date, inside the caller's transaction; one statement."""
-    people = {
-        change_request.requested_by_id,
-        change_request.release.sealed_by_id,
-        *evaluation.authors.known,
-        *(evaluation.approvers.excluded if evaluation.approvers else ()),
-    }
+    people = {*evaluation.involvement.direct, *evaluation.authors.known}
     with connection.cursor() as cursor:
         cursor.execute(_KEEP, {"number": change_request.pk, "people": sorted(people)})

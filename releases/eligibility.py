@@ -1,21 +1,20 @@
-"""Who may sign a change request, for which rule, and who may not although they hold the role.
+"""Who may approve a change request, and for which rule.
 
-Nobody approves their own change: not the requester, not the person who sealed the release, not an
-author of a commit in it, not whoever registered or trained a model in it (design, rule 4). No role and
-no superuser flag changes that.
+``releases.duties.involvement`` decides who is excluded. A delegate approves with the delegated role and in
+the place of the absent person where a rule names them or their team.
 """
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field
 from datetime import datetime
+from itertools import combinations
 from typing import TypeAlias
+
+from django.utils import timezone
 
 from catalog.models import (
     Absence,
-    ArtifactKind,
-    ArtifactVersion,
     Environment,
     EnvironmentUserObjectPermission,
     Membership,
@@ -23,9 +22,10 @@ from catalog.models import (
     User,
     UserKind,
 )
-from models_registry.models import RetrainingRequest
-from releases.authorship import Authors
-from releases.models import ChangeRequest, Release
+from catalog.permissions import Permission
+from releases.duties.delegations import Delegations, load_delegations
+from releases.duties.involvement import Involvement
+from releases.models import Approval
 from releases.policy_document import ApprovalRule
 from releases.quorum import Rule
 
@@ -43,6 +43,7 @@ class Approvers:
         excluded: id → why this person may not sign this change.
         roles: id → the roles they hold here.
         away: id → from when until when, now or later.
+        count_once: pairs of people who act for the same person.
     """
 
     people: Mapping[int, User]
@@ -50,6 +51,7 @@ class Approvers:
     excluded: Mapping[int, str]
     roles: Mapping[int, tuple[str, ...]] = field(default_factory=dict)
     away: Mapping[int, Sequence[Away]] = field(default_factory=dict)
+    count_once: frozenset[tuple[int, int]] = frozenset()
 
     def eligible(self, rule: str) -> frozenset[int]:
         """Return who may sign for the rule."""
@@ -62,79 +64,85 @@ class Approvers:
 
     def quorum_rules(self, rules: Sequence[ApprovalRule]) -> list[Rule[int]]:
         """Return the rules with their eligible people, for the matching."""
-        return [Rule(rule.name, rule.required, self.eligible(rule.name)) for rule in rules]
+        return [
+            Rule(rule.name, rule.required, self.eligible(rule.name), self.count_once)
+            for rule in rules
+        ]
 
 
 def approvers_of(
-    change_request: ChangeRequest,
+    environment: Environment,
     rules: Sequence[ApprovalRule],
-    versions: Sequence[ArtifactVersion],
-    authors: Authors,
-    signed_before: AbstractSet[int] = frozenset(),
+    involvement: Involvement,
+    approvals: Sequence[Approval],
+    at: datetime,
 ) -> Approvers:
-    """Return who may sign the change request now; a constant number of queries.
+    """Return who may approve the change now; a constant number of queries.
 
     Args:
-        signed_before: who signed when fewer people were taken for authors; their signatures stand.
+        approvals: the current approvals, with their people. For these people the delegations at the time
+            of their approval apply, so an approval outlasts the absence it was given in.
     """
     grants = EnvironmentUserObjectPermission.objects.filter(
-        content_object_id=change_request.environment_id, user__kind=UserKind.PERSON
+        content_object_id=environment.pk, user__kind=UserKind.PERSON
     )
-    people = {
+    permitted = {
         grant.user_id: grant.user
         for grant in grants.with_permission("approve_change").select_related("user")
     }
-    memberships = _memberships_at(change_request)
-    teams = _team_members({slug for rule in rules for slug in rule.teams})
-    wrote = {
-        person: what
-        for person, what in authors.known.items()
-        if person not in signed_before or person in authors.known_before
+    delegations = involvement.delegations
+    times = dict.fromkeys([*permitted, *involvement.direct], at)
+    times |= {approval.person_id: approval.given_at for approval in approvals}
+    memberships = _own_memberships(environment, delegations)
+    roles = _roles_of(memberships.values())
+    represents: dict[int, set[int]] = defaultdict(set)
+    for person, time in times.items():
+        for membership_id in delegations.memberships_used_by(person, time):
+            if (membership := memberships.get(membership_id)) and membership.user_id in permitted:
+                roles[person].add(membership.role.slug)
+                if Permission.APPROVE_CHANGE.codename in membership.role.permissions:
+                    represents[person].add(membership.user_id)
+    people = permitted | {
+        approval.person_id: approval.person
+        for approval in approvals
+        if approval.person_id in represents and approval.person.is_active
     }
-    excluded = _excluded(change_request, versions, wrote)
-    everybody = _roles_of(memberships)
-    # Who stands in for an author is no way around them: that role does not count.
-    roles = _roles_of(each for each in memberships if _stands_for(each) not in excluded)
-    holders = {rule.name: _holders(rule, people, everybody, teams) for rule in rules}
-    counting = {rule.name: _holders(rule, people, roles, teams) for rule in rules}
-    lent = frozenset[int]().union(*holders.values()) - frozenset().union(*counting.values())
-    for person in lent:
-        excluded.setdefault(person, "stand in for somebody whose change this is")
+    teams = _team_members({slug for rule in rules for slug in rule.teams})
     return Approvers(
         people=people,
-        holders={name: found | (holders[name] & lent) for name, found in counting.items()},
-        excluded=excluded,
+        holders={rule.name: _holders(rule, people, roles, teams, represents) for rule in rules},
+        excluded={
+            person: reason
+            for person, time in times.items()
+            if (reason := involvement.reason(person, time))
+        },
         roles={person: tuple(sorted(slugs)) for person, slugs in roles.items()},
         away=_away(people),
+        count_once=_count_once({person: times[person] for person in people}, delegations),
     )
 
 
 def holders_at(environment: Environment, rules: Sequence[ApprovalRule]) -> Approvers:
     """Return who holds what the rules ask for there, before anybody knows whose change it is."""
-    nobodys = ChangeRequest(
-        environment=environment,
-        project_id=environment.project_id,
-        release=Release(sealed_by_id=0),
-        requested_by_id=0,
-    )
-    return approvers_of(nobodys, rules, [], Authors({}, ()))
+    nobody = Involvement(delegations=load_delegations(environment.project_id))
+    return approvers_of(environment, rules, nobody, (), timezone.now())
 
 
-def _memberships_at(change_request: ChangeRequest) -> list[Membership]:
-    """Return what is in force at the environment."""
+def _own_memberships(environment: Environment, delegations: Delegations) -> dict[int, Membership]:
+    """Return the active memberships that cover the environment, without delegated ones, by id."""
+    delegated = {row.membership for row in delegations.rows}
     memberships = (
         Membership.objects.live()
-        .filter(project_id=change_request.project_id)
-        .select_related("role", "as_deputy__stands_for")
+        .filter(project_id=environment.project_id)
+        .select_related("role")
         .prefetch_related("environments", "team__members")
     )
-    here = change_request.environment_id
-    return [
-        membership
+    return {
+        membership.pk: membership
         for membership in memberships
-        if here in (limited_to := {each.pk for each in membership.environments.all()})
-        or not limited_to
-    ]
+        if membership.pk not in delegated
+        and (not (limited_to := membership.environments.all()) or environment in limited_to)
+    }
 
 
 def _roles_of(memberships: Iterable[Membership]) -> dict[int, set[str]]:
@@ -146,10 +154,17 @@ def _roles_of(memberships: Iterable[Membership]) -> dict[int, set[str]]:
     return roles
 
 
-def _stands_for(membership: Membership) -> int | None:
-    """Return the absent person whose role it is, if it is a deputy's."""
-    deputy = getattr(membership, "as_deputy", None)
-    return deputy.stands_for.user_id if deputy else None
+def _count_once(
+    times: Mapping[int, datetime], delegations: Delegations
+) -> frozenset[tuple[int, int]]:
+    """Return the pairs of a person and their delegate, and of two delegates of one person."""
+    acting_for: dict[int, set[int]] = defaultdict(set)
+    for person, time in times.items():
+        for principal in {person, *delegations.principals_of(person, time)}:
+            acting_for[principal].add(person)
+    return frozenset(
+        pair for group in acting_for.values() for pair in combinations(sorted(group), 2)
+    )
 
 
 def _away(people: Iterable[int]) -> dict[int, list[Away]]:
@@ -179,38 +194,13 @@ def _holders(
     people: Mapping[int, User],
     roles: Mapping[int, set[str]],
     teams: Mapping[str, set[int]],
+    represents: Mapping[int, set[int]],
 ) -> frozenset[int]:
-    wanted = set(rule.roles)
-    named = set(rule.users)
-    in_teams: set[int] = set().union(*(teams.get(slug, set()) for slug in rule.teams))
+    named = {person for person, user in people.items() if user.username in rule.users}
+    named.update(*(teams.get(slug, ()) for slug in rule.teams))
     return frozenset(
         person
-        for person, user in people.items()
-        if roles.get(person, set()) & wanted or person in in_teams or user.username in named
+        for person in people
+        if roles.get(person, set()).intersection(rule.roles)
+        or named & {person, *represents.get(person, ())}
     )
-
-
-def _excluded(
-    change_request: ChangeRequest, versions: Sequence[ArtifactVersion], wrote: Mapping[int, str]
-) -> dict[int, str]:
-    """Return account id → the reason that weighs first."""
-    excluded: dict[int, str] = {person: f"{what} in this release" for person, what in wrote.items()}
-    models = [each for each in versions if each.artifact.kind == ArtifactKind.MODEL]
-    excluded |= _who_asked_for_training(models)
-    for version in models:
-        excluded[version.registered_by_id] = f"registered the model {version}"
-    excluded[change_request.release.sealed_by_id] = "sealed this release"
-    excluded[change_request.requested_by_id] = "asked for this change"
-    return excluded
-
-
-def _who_asked_for_training(models: Sequence[ArtifactVersion]) -> dict[int, str]:
-    """Return who had these versions trained: it is their change, whoever carried it out."""
-    if not models:
-        return {}
-    named = {version.pk: version for version in models}
-    asked = RetrainingRequest.objects.filter(version__artifact_version__in=named)
-    return {
-        person: f"asked for {named[version]} to be trained"
-        for person, version in asked.values_list("requested_by", "version__artifact_version")
-    }

@@ -1,18 +1,28 @@
 """Ask every gate of a policy about every item of a release; reading only."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any, Final, NamedTuple
+
+from django.db.models import Q
 
 from releases.authorship import Authors
 from releases.cards.card_state import Cards, cards_of
 from releases.comparing.judging import Judges, judges_of
+from releases.duties.involvement import Involvement
+from releases.duties.manual_evidence import (
+    IGNORED_VEX,
+    block_manual_evidence,
+    find_manual_uploaders,
+    without_own_vex,
+)
 from releases.gates import Context, EvidenceSeen, GateOutcome, evaluate_on_reports
 from releases.gates import Gate as PolicyGate
 from releases.gates import Item as GateItem
 from releases.gates.excusing import in_words, statements_in, without_excused
 from releases.gates.references import reads
+from releases.gates.violations import UNLISTED, Violations, fingerprint
 from releases.history.expired_evidence import BEFORE_ANY_EXPIRY, warn_about_expiry
 from releases.models import ChangeKind, ChangeRequest, Evidence, ReleaseItem, Waiver
 from releases.outcomes import GateVerdict
@@ -41,6 +51,19 @@ class GateFinding(NamedTuple):
     waiver: Waiver | None = None
     waived_outcome: GateVerdict | None = None
     """What it would say without the waiver."""
+    sources: Sequence[Evidence] = ()
+    """The reports behind the outcome, including those of a comparison; without VEX."""
+    uploaders: frozenset[int] = frozenset()
+    """The people who uploaded some of them manually."""
+
+    @property
+    def violations(self) -> Violations:
+        """What a waiver has to cover."""
+        violations = dict(self.outcome.violations)
+        if violations.pop(UNLISTED, None):
+            reports = fingerprint(sorted(row.sha256 for row in self.sources))
+            violations[f"{UNLISTED} (reports {reports})"] = 1
+        return violations
 
     @property
     def lets_through(self) -> bool:
@@ -76,27 +99,31 @@ def findings_of(
     items: Sequence[ReleaseItem],
     authors: Authors,
     at: datetime,
+    involvement: Involvement | None = None,
 ) -> list[GateFinding]:
-    """Return one finding per gate and item, and those about the release as a whole."""
-    context = Context(
-        project=change_request.project.slug,
-        release_version=change_request.release.version,
-        environment=change_request.environment.name,
-        tier=change_request.environment.tier,
-    )
-    kinds = {kind for gate in policy.gates for kind in (gate.evidence, gate.excused_by) if kind}
+    """Return one finding per gate and item, and those about the release as a whole.
+
+    Args:
+        involvement: whose VEX statements do not count.
+    """
+    reports = reports_on(change_request, items, _kinds(policy))
+    judges = judges_of(change_request, policy, items, at)
+    rows = [row for of_kind in reports.values() for row in of_kind.rows]
     seen = _Seen(
-        reports_on(change_request, items, kinds),
-        judges_of(change_request, policy, items, at),
+        reports,
+        judges,
         _cards(policy, items, at),
-        context,
+        _context(change_request),
         at,
+        people=find_manual_uploaders([*rows, *(judges.reports if judges else ())]),
+        involvement=involvement or Involvement(),
     )
     named = [(item, gate_item(item)) for item in items]
     asked = [finding for gate in policy.gates for finding in _ask_all(gate, named, seen)]
     if change_request.kind == ChangeKind.ROLLBACK and not all(one.lets_through for one in asked):
         judges = judges_of(change_request, policy, items, BEFORE_ANY_EXPIRY)
-        seen = replace(seen, judges=judges, ignores_expiry=True)
+        people = seen.people | find_manual_uploaders(judges.reports if judges else ())
+        seen = replace(seen, judges=judges, people=people, ignores_expiry=True)
         again = [finding for gate in policy.gates for finding in _ask_all(gate, named, seen)]
         asked = [warn_about_expiry(*pair) for pair in zip(asked, again, strict=True)]
     return [
@@ -104,6 +131,46 @@ def findings_of(
         *_verified_before(change_request, policy, items, at),
         _known_authors(policy, authors),
     ]
+
+
+def past_findings(
+    change_request: ChangeRequest, policy: Policy, items: Sequence[ReleaseItem], at: datetime
+) -> list[GateFinding]:
+    """Evaluate the gates on the reports that were current at an earlier time.
+
+    Comparisons and reproducibility checks are left out: their other inputs have no history.
+    """
+    versions = [item.artifact_version_id for item in items]
+    rows = Evidence.objects.filter(
+        Q(artifact_version__in=versions) | Q(release=change_request.release_id),
+        Q(replaced_by=None) | Q(replaced_by__added_at__gt=at),
+        kind__in=_kinds(policy),
+        added_at__lte=at,
+    ).order_by("id")
+    reports = {
+        (version, kind): Reports(
+            [row for row in rows if row.kind == kind and row.artifact_version_id in {None, version}]
+        )
+        for version in versions
+        for kind in _kinds(policy)
+    }
+    seen = _Seen(reports, None, _cards(policy, items, at), _context(change_request), at)
+    named = [(item, gate_item(item)) for item in items]
+    gates = [gate for gate in policy.gates if not (gate.compare or gate.reproducibility)]
+    return [finding for gate in gates for finding in _ask_all(gate, named, seen)]
+
+
+def _kinds(policy: Policy) -> set[str]:
+    return {kind for gate in policy.gates for kind in (gate.evidence, gate.excused_by) if kind}
+
+
+def _context(change_request: ChangeRequest) -> Context:
+    return Context(
+        project=change_request.project.slug,
+        release_version=change_request.release.version,
+        environment=change_request.environment.name,
+        tier=change_request.environment.tier,
+    )
 
 
 def gate_item(item: ReleaseItem) -> GateItem:
@@ -122,6 +189,9 @@ class _Seen:
     context: Context
     at: datetime
     ignores_expiry: bool = False
+    people: frozenset[int] = frozenset()
+    """The uploaders of the reports who are people."""
+    involvement: Involvement = field(default_factory=Involvement)
 
 
 def _ask_all(
@@ -129,9 +199,23 @@ def _ask_all(
 ) -> list[GateFinding]:
     concerned = [(item, named) for item, named in items if gate.applies_to.includes(named)]
     if concerned:
-        return [_ask(gate, item, named, seen) for item, named in concerned]
+        return [
+            _with_uploaders(_ask(gate, item, named, seen), gate, named, seen)
+            for item, named in concerned
+        ]
     nothing = GateOutcome(GateVerdict.PASS, "This gate applies to no item of the release.")
     return [GateFinding(gate.name, None, nothing, None)]
+
+
+def _with_uploaders(
+    finding: GateFinding, gate: PolicyGate, item: GateItem, seen: _Seen
+) -> GateFinding:
+    manual = [row for row in finding.sources if row.added_by_id in seen.people]
+    if not manual:
+        return finding
+    if gate.require_ci:
+        finding = finding._replace(outcome=block_manual_evidence(finding.outcome, item, manual))
+    return finding._replace(uploaders=frozenset(row.added_by_id for row in manual))
 
 
 def _ask(gate: PolicyGate, item: ReleaseItem, named: GateItem, seen: _Seen) -> GateFinding:
@@ -144,6 +228,7 @@ def _ask(gate: PolicyGate, item: ReleaseItem, named: GateItem, seen: _Seen) -> G
             judged.evidence,
             judged.runs_out_at,
             inputs=judged.inputs,
+            sources=judged.sources,
         )
     version = item.artifact_version_id
     reports = seen.reports[version, gate.evidence] if gate.evidence else NO_REPORTS
@@ -155,7 +240,11 @@ def _ask(gate: PolicyGate, item: ReleaseItem, named: GateItem, seen: _Seen) -> G
         inputs.append(card.digest)
     if gate.excused_by:
         excuses = seen.reports[version, gate.excused_by]
-        read, excused = _without_excused(read, excuses, named, seen.at)
+        involvement = seen.involvement.with_uploaders(row.added_by_id for row in reports.rows)
+        vex = without_own_vex(excuses, seen.people, involvement)
+        read, excused = _without_excused(read, vex, named, seen.at)
+        if vex != excuses.seen:
+            excused = f"{excused} {IGNORED_VEX}".strip()
         ends += [each.valid_until for each in excuses.rows]
         inputs += excuses.digests
     outcome = evaluate_on_reports(
@@ -178,14 +267,15 @@ def _ask(gate: PolicyGate, item: ReleaseItem, named: GateItem, seen: _Seen) -> G
         reports,
         excuses=excuses if excused else NO_REPORTS,
         inputs=tuple(inputs),
+        sources=reports.rows,
     )
 
 
 def _without_excused(
-    reports: Sequence[EvidenceSeen], excuses: Reports, item: GateItem, at: datetime
+    reports: Sequence[EvidenceSeen], vex: Sequence[EvidenceSeen], item: GateItem, at: datetime
 ) -> tuple[Sequence[EvidenceSeen], str]:
     """Return the reports without what was excused, and a sentence that names it."""
-    statements = statements_in(excuses.seen, at)
+    statements = statements_in(vex, at)
     if not statements:
         return reports, ""
     read = [without_excused(each, statements, item) for each in reports]
@@ -217,7 +307,8 @@ def _verified_before(
 def _known_authors(policy: Policy, authors: Authors) -> GateFinding:
     gate = KNOWN_AUTHORS
     if not authors.unknown:
-        outcome = GateOutcome(GateVerdict.PASS, "Every commit author has an account here.")
+        since = " since the repository's starting commit" if authors.has_former_authors else ""
+        outcome = GateOutcome(GateVerdict.PASS, f"Every commit author{since} has an account here.")
         return GateFinding(gate, None, outcome, None)
     unknown = "; ".join(authors.unknown[:5])
     if policy.unknown_authors is UnknownAuthors.ALLOW:

@@ -1,6 +1,7 @@
 """What people should know before they sign, although it holds nothing up: sentences for pages and the API."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -8,7 +9,7 @@ from releases.dry_run import DryRunResult
 from releases.evaluation import Evaluation
 from releases.models import UnderWay
 from releases.present import Present
-from releases.quorum import Rule, could_ever_be_met
+from releases.quorum import could_ever_be_met
 from releases.step import Step
 
 TOLD_BEFORE: Final = timedelta(days=3)
@@ -81,7 +82,7 @@ def _nobody_left(evaluation: Evaluation) -> Iterator[str]:
     for moment in sorted({max(begins, evaluation.at) for begins, _ in spans if begins < soon}):
         gone = {person for person in approvers.away if approvers.away_until(person, moment)}
         rules = [
-            Rule(rule.name, rule.required, rule.eligible - (gone - signed))
+            replace(rule, eligible=rule.eligible - (gone - signed))
             for rule in approvers.quorum_rules(policy.approvals)
         ]
         left = could_ever_be_met(rules)

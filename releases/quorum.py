@@ -7,6 +7,9 @@ no early signature can make a request impossible (docs/adr/0004).
 A rule that needs two people has two seats. Seats are filled along augmenting paths, scarce rules
 first. Seats form a transversal matroid, so a seat once filled stays filled when more people sign:
 `given` never goes down.
+
+Two people may count once (a person and their delegate). Both may approve; the best matching that seats
+at most one of them decides.
 """
 
 from collections import deque
@@ -21,11 +24,15 @@ Seat: TypeAlias = tuple[str, int]
 
 @dataclass(frozen=True, slots=True)
 class Rule(Generic[Person]):
-    """`required` different people out of `eligible` have to sign."""
+    """`required` different people out of `eligible` have to sign.
+
+    `count_once` are pairs of people of whom only one counts, across all rules.
+    """
 
     name: str
     required: int
     eligible: frozenset[Person]
+    count_once: frozenset[tuple[Person, Person]] = frozenset()
 
     def __post_init__(self) -> None:
         if self.required < 1:
@@ -86,11 +93,20 @@ def could_ever_be_met(rules: Sequence[Rule[Person]]) -> Possibility:
     An empty set of eligible people makes its rule impossible.
     """
     everybody = _everybody(rules)
-    seated = _seat(rules, everybody)
+    seated = _match(rules, everybody)
     for rule in _scarce_first(rules):
         empty = _first_empty_seat(rule, seated)
         if empty is not None:
             return _shortfall(_tight_rules(rules, seated, empty))
+    if _pairs(rules) and (available := len(_seat(rules, everybody))) < len(seated):
+        return Possibility(
+            possible=False,
+            rules=tuple(rule.name for rule in rules),
+            needed=len(seated),
+            available=available,
+            sentence=f"The approval rules need {len(seated)} independent people, but the eligible "
+            f"approvers count as {available}: a person and their delegate count once.",
+        )
     return Possibility(possible=True)
 
 
@@ -99,9 +115,28 @@ def who_could_help(
 ) -> frozenset[Person]:
     """Return everybody whose signature, added now, would bring the quorum nearer."""
     signed = frozenset(approvers)
-    now = len(_seat(rules, signed))
-    others = _everybody(rules) - signed
-    return frozenset(one for one in others if len(_seat(rules, signed | {one})) > now)
+    seated = _seat(rules, signed)
+    open_rules = [rule for rule in rules if _standing(rule, seated).missing]
+
+    def helps(person: Person) -> bool:
+        if len(_seat(rules, signed | {person})) > len(seated):
+            return True
+        # Taking a partner's place helps too, if it fills a rule that the partner cannot fill.
+        partners = partners_of(person, rules) & signed
+        return bool(partners) and any(
+            person in rule.eligible and not partners & rule.eligible for rule in open_rules
+        )
+
+    return frozenset(filter(helps, _everybody(rules) - signed))
+
+
+def partners_of(person: Person, rules: Iterable[Rule[Person]]) -> set[Person]:
+    """Return the people with whom this person counts once."""
+    return {other for pair in _pairs(rules) if person in pair for other in pair} - {person}
+
+
+def _pairs(rules: Iterable[Rule[Person]]) -> list[tuple[Person, Person]]:
+    return sorted({pair for rule in rules for pair in rule.count_once})
 
 
 def _everybody(rules: Iterable[Rule[Person]]) -> frozenset[Person]:
@@ -116,6 +151,24 @@ def _scarce_first(rules: Sequence[Rule[Person]]) -> list[Rule[Person]]:
 
 
 def _seat(rules: Sequence[Rule[Person]], approvers: AbstractSet[Person]) -> dict[Person, Seat]:
+    """Return the largest matching without a pair that counts once (branch and bound)."""
+    pairs = _pairs(rules)
+    best: dict[Person, Seat] = {}
+    groups = [frozenset(approvers)]
+    while groups:
+        group = groups.pop()
+        seated = _match(rules, group)
+        if len(seated) <= len(best):
+            continue
+        pair = next((pair for pair in pairs if seated.keys() >= set(pair)), None)
+        if pair is None:
+            best = seated
+        else:
+            groups += [group - {person} for person in pair]
+    return best
+
+
+def _match(rules: Sequence[Rule[Person]], approvers: AbstractSet[Person]) -> dict[Person, Seat]:
     ordered = _scarce_first(rules)
     signers = {rule.name: sorted(rule.eligible & approvers) for rule in ordered}
     seated: dict[Person, Seat] = {}

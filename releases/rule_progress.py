@@ -1,9 +1,25 @@
 """How the approval rules stand, in the form that the API and the pages read."""
 
-from typing import Any
+from typing import Any, Final
 
 from catalog.models import User
 from releases.evaluation import Evaluation
+from releases.quorum import partners_of, who_could_help
+
+ALREADY_REPRESENTED: Final = (
+    "count once with someone who has already approved, because of a delegation"
+)
+
+
+def already_represented(evaluation: Evaluation) -> set[int]:
+    """Return the people whose approval would add nothing to that of their delegate or principal."""
+    approvers, policy = evaluation.approvers, evaluation.policy
+    if policy is None or approvers is None or not approvers.count_once:
+        return set()
+    rules = approvers.quorum_rules(policy.approvals)
+    approved = {approval.person_id for approval in evaluation.approvals}
+    partners = {partner for person in approved for partner in partners_of(person, rules)}
+    return partners - approved - who_could_help(rules, approved)
 
 
 def rules_as_read(evaluation: Evaluation) -> list[dict[str, Any]]:
@@ -17,7 +33,10 @@ def rules_as_read(evaluation: Evaluation) -> list[dict[str, Any]]:
     titles = {rule.name: rule.title or rule.name for rule in evaluation.policy.approvals}
     signed = {approval.person_id for approval in evaluation.approvals}
     people = evaluation.approvers.people
-    excluded = evaluation.approvers.excluded
+    excluded = {
+        **dict.fromkeys(already_represented(evaluation), ALREADY_REPRESENTED),
+        **evaluation.approvers.excluded,
+    }
     rules = []
     for standing in evaluation.quorum.rules:
         holders = sorted(

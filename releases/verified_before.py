@@ -12,6 +12,7 @@ from typing import TypeAlias
 
 from catalog.models import ArtifactVersion, Environment
 from releases.gates import GateOutcome
+from releases.gates.violations import Violations
 from releases.models import ChangeRequest
 from releases.outcomes import GateVerdict
 from releases.policy_document import Requires
@@ -79,6 +80,11 @@ class _Soak:
         return sum((end - begin for begin, end in self.times), timedelta())
 
     @property
+    def violations(self) -> Violations:
+        missing = (self.wanted - self.ran).total_seconds()
+        return {"soak time": missing} if missing > 0 else {}
+
+    @property
     def goes_on(self) -> bool:
         return bool(self.times) and self.times[-1][1] == self.at
 
@@ -102,7 +108,8 @@ def _answer(version: str, name: str, since: datetime | None, soak: _Soak) -> Ver
     """Say it in words that stay the same while nothing but the clock moves."""
     if since is None:
         sentence = f"Release {version} has not been deployed to {name} and verified there."
-        return _not_yet(name, sentence, f"Promote it to {name} first.")
+        unmet = {f"deployment to {name}": 1, **soak.violations}
+        return _not_yet(name, sentence, f"Promote it to {name} first.", unmet)
     if soak.ran >= soak.wanted:
         sentence = f"Release {version} was verified in {name} on {since:%Y-%m-%d}."
         return VerifiedBefore(name, GateOutcome(GateVerdict.PASS, sentence))
@@ -110,19 +117,22 @@ def _answer(version: str, name: str, since: datetime | None, soak: _Soak) -> Ver
     if soak.goes_on:
         ready = soak.at + soak.wanted - soak.ran
         sentence = f"Release {version} runs in {name}, but not yet for {wants}."
-        return _not_yet(name, sentence, f"Wait until {ready:%Y-%m-%d %H:%M} UTC.", ready)
+        return _not_yet(
+            name, sentence, f"Wait until {ready:%Y-%m-%d %H:%M} UTC.", soak.violations, ready
+        )
     ran = soak.ran - soak.ran % timedelta(minutes=1)
     return _not_yet(
         name,
         f"Release {version} ran in {name} for {_hours(ran)} of {wants}, and does not run there now.",
         f"Put it there again, and let it run for {_hours(soak.wanted - ran)} more.",
+        soak.violations,
     )
 
 
 def _not_yet(
-    name: str, sentence: str, remedy: str, changes_at: datetime | None = None
+    name: str, sentence: str, remedy: str, unmet: Violations, changes_at: datetime | None = None
 ) -> VerifiedBefore:
-    outcome = GateOutcome(GateVerdict.INCONCLUSIVE, sentence, remedy)
+    outcome = GateOutcome(GateVerdict.INCONCLUSIVE, sentence, remedy, unmet)
     return VerifiedBefore(name, outcome, changes_at)
 
 

@@ -1,21 +1,28 @@
-"""Which gates are waived: what they say stays, and they let through until the waiver ends.
+"""Apply waivers: a waived gate keeps its message, and passes until the waiver ends.
 
-Whoever made the change or the evidence accepts nothing about it. That is asked each time, since a waiver for
-an artifact version also meets changes that others ask for later.
+A waiver covers the violations that its author saw (``releases.gates.violations``) and no others. It does not
+count if its author is involved in the change. Both are checked at every evaluation, because new evidence
+arrives and a waiver for an artifact version also applies to later requests.
 """
 
-from collections.abc import Mapping, Sequence
-from collections.abc import Set as AbstractSet
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from datetime import datetime
-from typing import Final
+from functools import cache
+from typing import Final, TypeAlias
 
 from django.db.models import Q
 
+from releases.duties.involvement import Involvement
 from releases.findings import KNOWN_AUTHORS, GateFinding
+from releases.gates.violations import Violations, find_uncovered
 from releases.models import ChangeRequest, Waiver
 from releases.outcomes import GateVerdict
 from releases.policy_document import is_baseline_name
+
+PastFindings: TypeAlias = Callable[[datetime], Sequence[GateFinding]]
+
+_MAX_NAMED: Final = 5
 
 NEVER_WAIVED: Final = frozenset({KNOWN_AUTHORS})
 """Without it nobody could be kept from signing their own change; a policy may allow unknown authors."""
@@ -29,53 +36,84 @@ def can_be_waived(gate: str) -> bool:
 def with_waivers(
     findings: Sequence[GateFinding],
     change_request: ChangeRequest,
-    made_it: Mapping[int, str],
+    involvement: Involvement,
     at: datetime,
+    past_findings: PastFindings,
 ) -> list[GateFinding]:
-    """Return the findings with those replaced that somebody waived; no query where all let through.
+    """Return the findings with the covered ones marked as waived; no query if all pass.
 
     Args:
-        made_it: account → what they did in this change.
+        past_findings: returns the findings at an earlier time, for waivers without a stored scope.
     """
     blocking = [each for each in findings if not each.lets_through]
     if not blocking:
         return list(findings)
-    waivers = _standing(change_request, blocking, made_it, at)
-    return [_waived(each, waivers) if not each.lets_through else each for each in findings]
+    waivers = [
+        waiver
+        for waiver in _standing(change_request, blocking, at)
+        if not involvement.reason(waiver.waived_by_id, waiver.waived_at)
+    ]
+    past = cache(past_findings)
+    return [_waived(each, waivers, past) if not each.lets_through else each for each in findings]
 
 
-def evidence_makers(finding: GateFinding) -> AbstractSet[int]:
-    """Return who sent what the gate was read from."""
-    rows = [*finding.reports.rows, *([finding.evidence] if finding.evidence else [])]
-    return {row.added_by_id for row in rows}
+def build_scope(findings: Iterable[GateFinding]) -> dict[str, Violations]:
+    """Return ``Waiver.scope`` for a waiver that accepts these findings of one gate."""
+    return {_subject(finding): finding.violations for finding in findings}
+
+
+def _subject(finding: GateFinding) -> str:
+    return str(finding.item.artifact_version_id) if finding.item else "release"
 
 
 def _standing(
-    change_request: ChangeRequest,
-    blocking: Sequence[GateFinding],
-    made_it: Mapping[int, str],
-    at: datetime,
+    change_request: ChangeRequest, blocking: Sequence[GateFinding], at: datetime
 ) -> list[Waiver]:
     versions = {each.item.artifact_version_id for each in blocking if each.item}
     concerned = Q(change_request=change_request.pk, artifact_version=None) | Q(
         environment=change_request.environment_id, artifact_version__in=versions
     )
-    found = Waiver.objects.standing(at).filter(concerned).exclude(waived_by__in=list(made_it))
-    return list(found.order_by("-expires_at", "-pk"))
+    return list(Waiver.objects.standing(at).filter(concerned).order_by("-expires_at", "-pk"))
 
 
-def _waived(finding: GateFinding, waivers: Sequence[Waiver]) -> GateFinding:
-    """Return the finding under the waiver that lasts longest, if there is one."""
+def _waived(finding: GateFinding, waivers: Sequence[Waiver], past: PastFindings) -> GateFinding:
+    """Return the finding under the longest-lasting waiver that covers it, or say what is not covered."""
     version = finding.item.artifact_version_id if finding.item else None
-    makers = evidence_makers(finding)
-    for waiver in waivers:
-        meant = waiver.gate == finding.gate and waiver.artifact_version_id in {None, version}
-        if meant and can_be_waived(finding.gate) and waiver.waived_by_id not in makers:
-            ends = [waiver.expires_at, finding.runs_out_at]
-            return finding._replace(
-                outcome=replace(finding.outcome, outcome=GateVerdict.WAIVED),
-                waiver=waiver,
-                waived_outcome=finding.outcome.outcome,
-                runs_out_at=min(end for end in ends if end is not None),
-            )
-    return finding
+    uncovered = {
+        waiver: find_uncovered(finding.violations, _accepted(waiver, finding, past))
+        for waiver in waivers
+        if waiver.gate == finding.gate and waiver.artifact_version_id in {None, version}
+    }
+    if not uncovered or not can_be_waived(finding.gate):
+        return finding
+    waiver = min(uncovered, key=lambda candidate: len(uncovered[candidate]))
+    if names := uncovered[waiver]:
+        more = f" and {len(names) - _MAX_NAMED} more" if len(names) > _MAX_NAMED else ""
+        advice = (
+            f"{finding.outcome.satisfied_by} Waiver {waiver.pk} does not cover what is new or worse since "
+            f"it was granted: {'; '.join(names[:_MAX_NAMED]).rstrip('.')}{more}. "
+            "Fix it, or waive the gate again."
+        )
+        return finding._replace(outcome=replace(finding.outcome, satisfied_by=advice.strip()))
+    ends = [waiver.expires_at, finding.runs_out_at]
+    return finding._replace(
+        outcome=replace(finding.outcome, outcome=GateVerdict.WAIVED),
+        waiver=waiver,
+        waived_outcome=finding.outcome.outcome,
+        runs_out_at=min(end for end in ends if end is not None),
+    )
+
+
+def _accepted(waiver: Waiver, finding: GateFinding, past: PastFindings) -> Violations:
+    """Return the violations of this finding's subject that the waiver's author saw."""
+    scope = waiver.scope
+    if scope is None:  # granted before waivers stored their scope
+        scope = build_scope(then for then in past(waiver.waived_at) if then.gate == waiver.gate)
+    if scope:
+        return scope.get(_subject(finding), {})
+    # The gate cannot be evaluated for the past. The waiver applies while nothing new is visible.
+    has_new_reports = any(row.added_at > waiver.waived_at for row in finding.sources)
+    is_unchanged = finding.outcome.sentence == waiver.found or (
+        finding.outcome.outcome == waiver.outcome and not has_new_reports
+    )
+    return finding.violations if is_unchanged else {}

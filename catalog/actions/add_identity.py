@@ -10,7 +10,7 @@ from catalog.models import Identity, IdentityKind, User, UserKind
 from catalog.permissions import PortalPermission, require_portal
 from catalog.protection.access import review_identity_addition
 from catalog.protection.review import reviewed_action
-from catalog.reach import reevaluate_projects_of
+from catalog.reach import reevaluate_authorship
 from catalog.validation import check_fields, refusing_duplicates
 
 
@@ -46,7 +46,7 @@ def add_identity(person: User, *, kind: str, value: str, by: User) -> Identity:
         private={"person": name_of(person), "identity": about(person, identity.value)},
         kind=identity.kind,
     )
-    reevaluate_projects_of(person)
+    reevaluate_authorship(person)
     return identity
 
 

@@ -10,6 +10,7 @@ from catalog.errors import InvalidInput
 from catalog.models import Identity, IdentityKind, User
 from catalog.passwords import check_password
 from catalog.permissions import PortalPermission, require_portal
+from catalog.reach import reevaluate_authorship
 from catalog.validation import check_fields, refusing_duplicates
 
 
@@ -66,6 +67,8 @@ def create_person(
         private={"person": name_of(person), "username": about(person, person.username)},
         superuser=person.is_superuser,
     )
+    if person.email:
+        reevaluate_authorship(person)
     return person
 
 

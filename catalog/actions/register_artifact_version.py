@@ -14,6 +14,7 @@ from catalog.errors import Conflict, DigestConflict
 from catalog.locking import locked
 from catalog.models import Artifact, ArtifactVersion, CommitList, Project, User
 from catalog.permissions import Permission, require
+from catalog.starting_commit import add_earlier_authors, require_recorded_start
 from catalog.validation import complaints_of, refuse
 
 Author = Mapping[str, str]
@@ -38,6 +39,8 @@ def register_artifact_version(  # noqa: PLR0913 -- what CI tells, field by field
     commit: str = "",
     authors: Sequence[Author] = (),
     authors_since: str = "",
+    starting_commit: str = "",
+    earlier_authors: Sequence[Author] = (),
     commits: Sequence[Mapping[str, str]] = (),
     truncated: bool = False,
     build_url: str = "",
@@ -52,6 +55,8 @@ def register_artifact_version(  # noqa: PLR0913 -- what CI tells, field by field
     Args:
         authors: everybody whom a commit since the last release names.
         authors_since: that last release's commit; the authors are of all commits after it.
+        starting_commit: for the first version from an old repository; see ``catalog.starting_commit``.
+        earlier_authors: the authors of the history up to and including that commit.
         commits: the same commits, the newest first, each with id and title, for those who sign.
         truncated: whether the history that was read does not reach back to it.
 
@@ -59,7 +64,8 @@ def register_artifact_version(  # noqa: PLR0913 -- what CI tells, field by field
         NotPermitted: without ``register_artifact`` there.
         InvalidInput: a field does not fit, or authors are hidden.
         DigestConflict: the label stands for another digest.
-        Conflict: the artifact is of another kind, or the version was registered with another source.
+        Conflict: the artifact is of another kind, or the version was registered with another source, or
+            the repository has another starting commit.
     """
     require(Permission.REGISTER_ARTIFACT, by, project)
     thing = Artifact(project=project, name=artifact, kind=kind)
@@ -71,10 +77,15 @@ def register_artifact_version(  # noqa: PLR0913 -- what CI tells, field by field
         repository=repository,
         commit=commit,
         authors_since=authors_since,
+        starting_commit=starting_commit,
         build_url=build_url,
         registered_by=by,
     )
     listed = _check(thing, wanted, authors, commits, truncated=truncated)
+    add_earlier_authors(wanted, earlier_authors)
+    if wanted.starting_commit:
+        locked(project)
+        require_recorded_start(wanted)
     wanted.artifact = kept = _locked_artifact(thing)
     if kept.kind != thing.kind:
         raise Conflict(
@@ -90,6 +101,8 @@ def register_artifact_version(  # noqa: PLR0913 -- what CI tells, field by field
     said: dict[str, Any] = {}
     if wanted.authors_since:
         said["authors_since"] = wanted.authors_since
+    if wanted.starting_commit:
+        said["starting_commit"] = wanted.starting_commit
     if listed:
         said["number_of_commits"] = len(listed)
     record(
@@ -152,7 +165,7 @@ def _check(
     if "name" in about:
         about["artifact"] = about.pop("name")  # as the caller calls it
     about |= complaints_of(wanted, "version", "digest", "uri", "repository", "commit", "build_url")
-    about |= complaints_of(wanted, "authors_since")
+    about |= complaints_of(wanted, "authors_since", "starting_commit")
     wanted.authors, about_authors = check_authors(authors)
     if truncated:
         about_authors["truncated"] = [_HIDDEN]

@@ -23,6 +23,7 @@ from catalog.models import TokenScope as Scope
 
 _IN_SOURCE = (
     "repository", "commit", "authors", "authors_since", "commits", "truncated", "build_url",
+    "starting_commit", "earlier_authors",
 )  # fmt: skip
 
 
@@ -55,6 +56,20 @@ class SourceSerializer(StrictSerializer):
         allow_blank=True,
         help_text="The commit after which the authors were counted; 40 zeros are the beginning.",
     )
+    starting_commit = Text(
+        max_length=64,
+        required=False,
+        allow_blank=True,
+        help_text="For an artifact's first version from an old repository: the last commit before the "
+        "project existed. `authors` then covers all later commits. It is recorded once per repository; "
+        "another value fails with 409.",
+    )
+    earlier_authors = serializers.ListField(
+        child=AuthorSerializer(),
+        required=False,
+        max_length=MOST_AUTHORS,
+        help_text="Authors up to the starting commit. They need no account, but cannot approve either.",
+    )
     commits = serializers.ListField(
         child=CommitSerializer(),
         required=False,
@@ -86,6 +101,7 @@ class SourceAsReadSerializer(serializers.Serializer[Any]):
     commit = serializers.CharField()
     authors = serializers.ListField(child=serializers.DictField(child=serializers.CharField()))
     authors_since = serializers.CharField()
+    starting_commit = serializers.CharField()
     build_url = serializers.CharField()
 
 
@@ -229,7 +245,8 @@ LISTING: Final = Listing(
         'uri', v.uri,
         'source', json_build_object(
             'repository', v.repository, 'commit', v.commit, 'authors', v.authors,
-            'authors_since', v.authors_since, 'build_url', v.build_url
+            'authors_since', v.authors_since, 'starting_commit', v.starting_commit,
+            'build_url', v.build_url
         ),
         'registered_by', u.username,
         'registered_at', {UTC.format("v.registered_at")},

@@ -72,6 +72,8 @@ class Deputy(models.Model):
     """The role of the absent person: the deputy's is never wider, and ends with it."""
     person = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     named_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
+    named_at = models.DateTimeField(null=True, blank=True)
+    """Empty for delegates named before this was recorded."""
     membership = models.OneToOneField(
         Membership, models.PROTECT, null=True, blank=True, related_name="as_deputy"
     )

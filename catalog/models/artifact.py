@@ -81,6 +81,8 @@ class ArtifactVersion(models.Model):
     """``[{"name": …, "email": …, "login"?: …}]`` as CI told us; empty means unknown, not nobody."""
     authors_since = models.CharField(max_length=64, blank=True, default="", db_default="")
     """The commit after which they were counted, as CI told us; ``FROM_THE_BEGINNING``, or empty: unknown."""
+    starting_commit = models.CharField(max_length=64, blank=True, default="", db_default="")
+    """The last commit before the repository was governed here; see ``catalog.starting_commit``."""
     authors_named_by = ArrayField(
         models.BigIntegerField(),
         default=list,

@@ -24,6 +24,7 @@ from portal.change_requests.rulings import (
 )
 from portal.change_requests.statement import statement_as_json, statement_in_words
 from portal.change_requests.story import Story
+from releases.actions.override import why_not_own_override
 from releases.bundles import bundle_words
 from releases.calendar.environment_calendar import calendar_for
 from releases.calendar.settable import set_by
@@ -217,7 +218,12 @@ def _letting_through(story: Story) -> dict[str, Any]:
     holding = calendar.holding(now)
     if wider := set_by(story.reader).why_not_through(calendar, holding):
         return {"not_through": wider}
-    return {"override_form": OverrideForm(auto_id="id_override_%s") if holding else None}
+    if not holding:
+        return {"override_form": None}
+    if own_change := why_not_own_override(request, story.reader):
+        return {"not_through": own_change}
+    shown = {"reviewed": request.held_by}
+    return {"override_form": OverrideForm(initial=shown, auto_id="id_override_%s")}
 
 
 def _poll(story: Story) -> str:

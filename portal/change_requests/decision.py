@@ -16,6 +16,7 @@ from releases.forms.changes import DecisionForm, RejectForm
 from releases.models import ApprovalDecision, ChangeRequest, Statement
 from releases.rows import in_words as listed_in_words
 from releases.rows import signs_for
+from releases.rule_progress import ALREADY_REPRESENTED
 from releases.states import FINAL, GRANTED, TRANSITIONS, ChangeRequestState, Verb
 
 _S = ChangeRequestState
@@ -163,6 +164,8 @@ def _why_not(story: Story) -> tuple[str, str]:
             "Your signature counts as long as nothing that you signed changes.",
         )
     if why := _excluded(story):
+        if why == ALREADY_REPRESENTED:
+            return "Another approver is needed", f"You {why}."
         return (
             "You may not approve this",
             f"Nobody approves their own change: you {why}. Somebody else who holds the role must sign.",

@@ -13,6 +13,7 @@ from urllib.parse import quote
 
 from catalog.zones import in_words
 from portal.change_requests.story import Story
+from releases.duties.manual_evidence import IGNORED_VEX
 from releases.findings import gate_item
 from releases.gates.excusing import excuse_for
 from releases.gates.gate import Gate
@@ -133,7 +134,8 @@ def _excuses(story: Story, item: ReleaseItem, kind: Kind, report: Parsed) -> Map
         if (excuses_sent := story.reports.get((item.artifact_version_id, excusing)))
         for each in as_list(excuses_sent.facts["excuses"])
     ]
-    if not said:
+    details = (result.detail for result in story.gates if result.item_id == item.pk)
+    if not said or any(IGNORED_VEX in detail for detail in details):
         return {}
     named, found = gate_item(item), map(as_mapping, as_list(report.facts["findings"]))
     excuses = (

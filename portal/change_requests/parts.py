@@ -175,6 +175,7 @@ def _item(stored: dict[str, Any], release: Release) -> ReleaseItem:
 def _gate(stored: dict[str, Any], items: list[ReleaseItem]) -> GateResult:
     result = made(GateResult, stored["gate"])
     result.evidence = made(Evidence, stored["evidence"]) if stored["evidence"] else None
+    result.uploader_names = stored["uploader_names"]
     if stored["waiver"]:
         result.waiver = made(Waiver, stored["waiver"], waived_by=made(User, stored["waived_by"]))
     about = next((each for each in items if each.pk == result.item_id), None)

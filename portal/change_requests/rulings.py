@@ -46,6 +46,7 @@ class GateRow:
     evidence_url: str = ""
     evidence_label: str = ""
     reports: list[ReportLine] = field(default_factory=list)
+    uploaded_by: Sequence[str] = ()
     waived_by: str = ""
     waived_until: datetime | None = None
     waived_because: str = ""
@@ -191,6 +192,7 @@ def _gate(result: GateResult, title: str, expression: str, release: Release) -> 
             )
             for each in result.reports
         ],
+        uploaded_by=result.uploader_names,
         **(_waiver(result.waiver) if result.waiver else {}),
     )
 

@@ -1,5 +1,6 @@
 """The page of one change request, its live part, and what people decide on it."""
 
+import json
 from http import HTTPStatus
 from typing import Any, ClassVar, Final
 
@@ -9,7 +10,8 @@ from django.http import Http404, HttpRequest, HttpResponse
 from django.shortcuts import redirect, render
 from django.urls import reverse
 
-from catalog.errors import Conflict, InvalidInput, WrongMoment
+from audit.errors import NotRecordable
+from catalog.errors import Conflict, DomainError, InvalidInput, WrongMoment
 from catalog.models import Role, User, the_portal
 from catalog.views.page import Page, PageAction
 from catalog.views.refusals import REFUSALS, status_of, write_into
@@ -251,8 +253,16 @@ class OverrideCalendar(PageAction, ChangeRequestPage):
 
     def act(self, fields: dict[str, Any]) -> str:
         """Call the action."""
-        through = override(self.number, reason=fields["reason"], by=self.caller)
+        through = override(self.number, **fields, by=self.caller)
         return f"{through.label} goes through what held it. Everybody who signed is shown why."
+
+    def refused(self, error: DomainError | NotRecordable, form: forms.Form | None) -> HttpResponse:
+        """Keep the reason, and bind the form to the restrictions that the page shows now."""
+        data = self.request.POST.copy()
+        data["reviewed"] = json.dumps(self.story().change_request.held_by)
+        form = OverrideForm(data, auto_id="id_override_%s")
+        form.full_clean()
+        return super().refused(error, form)
 
 
 class Attest(PageAction, ChangeRequestPage):

@@ -12,6 +12,7 @@ from releases.errors import AlreadyDecided, IllegalTransition, NotAnApprover, Se
 from releases.evaluation import Evaluation, evaluate
 from releases.locking import lock_change_request
 from releases.models import Approval, ApprovalDecision, ChangeRequest, Statement
+from releases.rule_progress import ALREADY_REPRESENTED, already_represented
 from releases.settling import settle
 from releases.signing import clean_comment, record_refusal, refuse_stale
 from releases.states import ChangeRequestState
@@ -29,7 +30,7 @@ def approve(number: int, *, statement_digest: str, comment: str = "", by: User) 
         NotPermitted: no role here allows signing.
         SelfApproval: it is the person's own change.
         NotAnApprover: no rule of the policy counts this person.
-        AlreadyDecided: the person has signed this statement.
+        AlreadyDecided: the person, or someone who counts once with them, has approved this statement.
         StaleStatement: something changed since the person looked; says what.
         IllegalTransition: it does not await approval.
     """
@@ -48,6 +49,10 @@ def _approve(number: int, *, statement_digest: str, comment: str, by: User) -> C
     evaluation = evaluate(change_request, at=timezone.now())
     ensure_may_sign(change_request, evaluation, by=by)
     _refuse_twice(change_request, by=by)
+    if by.pk in already_represented(evaluation):
+        raise AlreadyDecided(
+            f"You {ALREADY_REPRESENTED}. {change_request.label} needs another approver."
+        )
     refuse_stale(change_request, statement_digest, evaluation)
     statement = _ensure_awaited(change_request)
     roles = list(evaluation.approvers.roles.get(by.pk, ())) if evaluation.approvers else []

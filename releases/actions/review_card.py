@@ -16,6 +16,7 @@ from catalog.validation import check_text
 from releases.actions.save_card import card_of
 from releases.audit_events import ReleaseEvent
 from releases.cards.reviewing import months_of, usual_next
+from releases.duties.involvement import model_involvement
 from releases.entering import with_version
 from releases.errors import CardChanged, OwnCard
 from releases.marking import mark_for_evaluation
@@ -47,7 +48,7 @@ def review_card(
 
     Raises:
         NotPermitted: without ``edit_model_card``, or for a machine.
-        OwnCard: ``by`` wrote it, or a part of it since the last review.
+        OwnCard: ``by`` wrote it, trained or registered the model, or is a delegate of someone who did.
         CardChanged: another revision stands there by now.
         WrongMoment: the card is not complete.
         InvalidInput: the time is past or too far away, or a reason is missing, or what to change.
@@ -96,26 +97,27 @@ def review_card(
     return review
 
 
-def may_review(card: ModelCard, account: User) -> bool:
-    """Return whether the account is a person who wrote nothing of what is to be reviewed."""
-    return account.is_person and not _written_by(card, account)
+def why_not_reviewer(card: ModelCard, account: User) -> str:
+    """Return why the account may not review the card, or an empty string.
 
-
-def _written_by(card: ModelCard, account: User) -> bool:
-    """What stands there, or anything since the last review: several hands may have written it."""
+    Excluded are the authors of the current revision and of those since the last review, the people who
+    trained or registered the model, and their delegates.
+    """
     since = min(card.reviewed_revision or 0, card.revision - 1)
-    written = CardRevision.objects.filter(card=card, number__gt=since, saved_by=account)
-    return written.exists()
+    revisions = CardRevision.objects.filter(card=card, number__gt=since)
+    authors = set(revisions.values_list("saved_by", flat=True))
+    if account.pk in authors:
+        return "You wrote some of it, so somebody else reviews it."
+    involvement = model_involvement(card.artifact_version).including(authors, "wrote this card")
+    reason = involvement.reason(account.pk, timezone.now())
+    return f"You {reason}, so somebody else reviews the card." if reason else ""
 
 
 def _refuse_who_may_not(card: ModelCard, by: User) -> None:
     if not by.is_person:
         raise NotPermitted("Only people review model cards.")
-    if _written_by(card, by):
-        raise OwnCard(
-            "Nobody reviews what they wrote themselves: you saved a revision of this card since its last "
-            "review. Ask somebody else who may review model cards here."
-        )
+    if reason := why_not_reviewer(card, by):
+        raise OwnCard(f"Nobody reviews what they wrote themselves, or their own model. {reason}")
 
 
 def _refuse_what_is_not_ready(card: ModelCard, revision: int) -> None:

@@ -10,12 +10,11 @@ from catalog.models import User
 from catalog.permissions import Permission, require
 from catalog.validation import check_text
 from releases.audit_events import ReleaseEvent
-from releases.errors import SelfApproval
 from releases.locking import lock_change_request
 from releases.marking import mark_for_evaluation
 from releases.models import Review
 from releases.models.review import ReviewOutcome
-from releases.reviews import made_it
+from releases.reviews import review_involvement
 
 
 @transaction.atomic(durable=True)
@@ -24,7 +23,7 @@ def review_emergency(number: int, *, outcome: str, notes: str, by: User) -> Revi
 
     Raises:
         NotPermitted: without ``approve_change`` in the environment.
-        SelfApproval: whoever asked for the change, made it or carried it out does not review it.
+        SelfApproval: the user is involved in the change, or deployed it manually.
         InvalidInput: no such outcome, or no notes.
         WrongMoment: it owes no review, or was reviewed before.
     """
@@ -42,8 +41,7 @@ def review_emergency(number: int, *, outcome: str, notes: str, by: User) -> Revi
         )
     if review.reviewed_at is not None:
         raise WrongMoment(f"{change_request.label} was reviewed before.")
-    if by.pk in made_it(change_request):
-        raise SelfApproval("You had a part in this change. Somebody who had none has to review it.")
+    review_involvement(change_request).require_uninvolved(by, "Nobody reviews their own change")
     review.change_request = change_request
     review.outcome, review.notes = outcome, said
     review.reviewed_by, review.reviewed_at = by, timezone.now()

@@ -21,8 +21,9 @@ from releases.marking import mark_for_evaluation
 from releases.models import ChangeRequest, Waiver
 from releases.outcomes import GateVerdict
 from releases.settling import settle
+from releases.signing import refuse_stale
 from releases.states import CHECKED_AGAIN
-from releases.waiving import NEVER_WAIVED, can_be_waived, evidence_makers
+from releases.waiving import NEVER_WAIVED, build_scope, can_be_waived
 
 LONGEST: Final = timedelta(days=366)
 LONGEST_TEXT: Final = 2000
@@ -37,19 +38,22 @@ def waive(
     expires_at: datetime,
     compensating_control: str = "",
     artifact_version: int | None = None,
+    statement_digest: str = "",
     by: User,
 ) -> Waiver:
-    """Accept what the gate says until a date; then it closes again by itself.
+    """Accept the gate's current violations until a date. New or worse ones block again.
 
     Args:
         gate: its name, as in the policy.
         compensating_control: what is done instead, so that nothing happens meanwhile.
         artifact_version: id of a version in the release. The waiver then holds for this version in every
             request for the environment; without one, for this request.
+        statement_digest: the statement that the user reviewed, if the client sends it.
 
     Raises:
         NotPermitted: without ``waive_gate`` in the environment.
-        SelfApproval: whoever made the change or the evidence waives nothing of it.
+        SelfApproval: the user is involved in the change.
+        StaleStatement: the request changed since ``statement_digest``.
         InvalidInput: no such gate holds it up, there is no reason, or no end within a year.
         WrongMoment: the request has begun or ended.
     """
@@ -63,15 +67,19 @@ def waive(
     if change_request.state not in CHECKED_AGAIN:
         raise WrongMoment(f"{change_request.label} has begun or ended: no gate holds it up.")
     evaluation = evaluate(change_request, at=now)
-    finding = _held_up_by(evaluation, gate, artifact_version)
-    _refuse_own(evaluation, finding, by)
+    findings = _held_up_by(evaluation, gate, artifact_version)
+    finding = findings[0]
+    _refuse_own(evaluation, findings, by)
+    if statement_digest:
+        refuse_stale(change_request, statement_digest, evaluation)
     made = Waiver.objects.create(
         change_request=change_request,
         environment=change_request.environment,
         artifact_version_id=artifact_version,
         gate=gate,
         outcome=finding.waived_outcome or finding.outcome.outcome,
-        found=finding.outcome.sentence,
+        found=" ".join(one.outcome.sentence for one in findings),
+        scope=build_scope(findings),
         reason=why,
         compensating_control=control.strip(),
         waived_by=by,
@@ -115,7 +123,7 @@ def waivable(change_request: ChangeRequest) -> dict[str, str]:
     return says
 
 
-def _held_up_by(evaluation: Evaluation, gate: str, version: int | None) -> GateFinding:
+def _held_up_by(evaluation: Evaluation, gate: str, version: int | None) -> list[GateFinding]:
     if gate in NEVER_WAIVED:
         raise InvalidInput.of(
             "gate",
@@ -138,25 +146,19 @@ def _held_up_by(evaluation: Evaluation, gate: str, version: int | None) -> GateF
             "policy administrator to change the baseline.",
         )
     if version is None:
-        return found[0]
+        return found
     for each in found:
         if each.item and each.item.artifact_version_id == version:
-            return each
+            return [each]
     raise InvalidInput.of("artifact_version", f"The gate {gate} has nothing against this version.")
 
 
-def _refuse_own(evaluation: Evaluation, finding: GateFinding, by: User) -> None:
-    excluded = evaluation.approvers.excluded if evaluation.approvers else {}
-    if by.pk in excluded:
-        raise SelfApproval(
-            f"Nobody waives a gate of their own change: you {excluded[by.pk]}. "
-            "Somebody else who may has to."
-        )
-    of_gate = [each for each in evaluation.gates if each.gate == finding.gate]
-    if any(by.pk in evidence_makers(each) for each in of_gate):
+def _refuse_own(evaluation: Evaluation, findings: list[GateFinding], by: User) -> None:
+    if any(by.pk in finding.uploaders for finding in findings):
         raise SelfApproval(
             "You sent the report that this gate was read from. Somebody else has to accept what it says."
         )
+    evaluation.involvement.require_uninvolved(by, "Nobody waives a gate of their own change")
 
 
 def _what(waiver: Waiver, finding: GateFinding) -> str:

@@ -39,6 +39,12 @@ class WaiverSerializer(serializers.Serializer[Any]):
         [str(word) for word in GateVerdict], help_text="What the gate answered then."
     )
     found = serializers.CharField(help_text="Why, in the gate's words.")
+    covers = serializers.ListField(
+        child=serializers.CharField(),
+        allow_null=True,
+        help_text="The accepted findings and failed conditions; new or worse ones block again. Null for "
+        "older waivers, which cover what the reports showed at `waived_at`.",
+    )
     reason = serializers.CharField()
     compensating_control = serializers.CharField()
     waived_by = serializers.CharField(source="waived_by.username")
@@ -57,6 +63,11 @@ class NewWaiverSerializer(StrictSerializer):
     compensating_control = Text(max_length=2000, required=False, allow_blank=True)
     expires_at = serializers.DateTimeField()
     artifact_version = serializers.IntegerField(required=False, min_value=1, max_value=2**63 - 1)
+    statement_digest = Text(
+        max_length=71,
+        required=False,
+        help_text="The statement that you reviewed. The call fails with 409 if it has changed.",
+    )
 
 
 class EndWaiverSerializer(StrictSerializer):

@@ -23,6 +23,7 @@ class Judged:
     evidence: Evidence | None
     runs_out_at: datetime | None
     inputs: tuple[str, ...]
+    sources: Sequence[Evidence]
 
 
 @dataclass(frozen=True)
@@ -33,6 +34,16 @@ class Judges:
     champions: Champions
     known: Mapping[int, Known]
 
+    @property
+    def reports(self) -> list[Evidence]:
+        """Every report that a gate may read."""
+        return [
+            report
+            for known in self.known.values()
+            for reports in (known.reports, known.data, *known.others.values())
+            for report in reports
+        ]
+
     def judge(self, gate: Gate, item: Item, version: ArtifactVersion) -> Judged:
         """Ask a gate that compares or checks the training about one item."""
         ours = self.known[version.pk]
@@ -42,7 +53,7 @@ class Judges:
                 raise ValueError(f"Gate {gate.name} neither compares nor checks the training.")
             outcome = judge_reproducibility(gate, asked, item, ours.provenance)
             ends = [each.valid_until for each in ours.data if each.valid_until]
-            return Judged(outcome, None, min(ends, default=None), tuple(ours.origins))
+            return Judged(outcome, None, min(ends, default=None), tuple(ours.origins), ours.data)
         champion = self.champions.get((self.change_request.environment_id, version.artifact_id))
         theirs = self.known[champion.version.pk] if champion else None
         kind = gate.evidence or ""
@@ -57,6 +68,7 @@ class Judges:
             next(iter(_read(ours, kind)), None),
             min(ends, default=None),
             tuple(inputs),
+            reports,
         )
 
     def _sides(

@@ -13,6 +13,7 @@ from catalog.errors import InvalidInput
 from catalog.models import Environment
 from catalog.zones import in_words
 from releases.eligibility import Approvers, holders_at
+from releases.gates import Gate
 from releases.policy_document import ApprovalRule, Policy
 from releases.policy_document.in_words import (
     gates_in_words,
@@ -70,6 +71,7 @@ def asked_in(document: Any, policy: Policy | None = None) -> dict[str, dict[str,
             "title": _title_of(each),
             "rule": rule_of(each),
             "sentence": said[place] if said else "",
+            "ci_toggle": _ci_toggle(policy.gates[place]) if policy else "",
         }
         for place, each in enumerate(_rules_at(document, "gates"))
         if isinstance(each, dict)
@@ -136,6 +138,30 @@ def without(document: Any, asked: str) -> tuple[Any, str]:
         if member == "rollback" and left.pop(member):
             raise InvalidInput("Then nobody would be asked. If you mean that, write it below.")
     return left, _title_of(gone)
+
+
+def toggle_require_ci(document: Any, key: str) -> tuple[Any, str]:
+    """Return the document with ``require_ci`` of one gate switched, and a message that says so.
+
+    Raises:
+        InvalidInput: the document has no such gate.
+    """
+    changed = copy.deepcopy(document) if isinstance(document, dict) else {}
+    gates = {f"gates:{index}": gate for index, gate in enumerate(_rules_at(changed, "gates"))}
+    gate = gates.get(key)
+    if not isinstance(gate, dict):
+        raise InvalidInput("The document has no such gate.")
+    if gate.pop("require_ci", False):
+        return changed, f"{_title_of(gate)}: manual evidence is accepted."
+    gate["require_ci"] = True
+    return changed, f"{_title_of(gate)}: evidence must come from CI."
+
+
+def _ci_toggle(gate: Gate) -> str:
+    """Return the label of the button that switches ``require_ci``; empty if the gate reads no reports."""
+    if not gate.reads_reports:
+        return ""
+    return "Accept manual evidence" if gate.require_ci else "Require evidence from CI"
 
 
 def rule_of(gate: Mapping[str, Any]) -> str:

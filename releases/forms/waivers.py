@@ -33,6 +33,7 @@ class WaiveForm(forms.Form):
         label="For",
         help_text="A waiver for a version holds in every request that puts it on this environment.",
     )
+    statement_digest = forms.CharField(required=False, max_length=71, widget=forms.HiddenInput)
 
     def __init__(
         self,
@@ -41,8 +42,9 @@ class WaiveForm(forms.Form):
         gates: Iterable[tuple[str, str]],
         versions: Iterable[tuple[int, str]],
         label: str,
+        statement_digest: str = "",
     ) -> None:
-        super().__init__(data)
+        super().__init__(data, initial={"statement_digest": statement_digest})
         for name, choices in (
             ("gate", list(gates)),
             ("artifact_version", [("", f"{label} only"), *versions]),

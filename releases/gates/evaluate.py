@@ -22,6 +22,7 @@ from releases.gates.gate import (
 from releases.gates.licensed import judge_licenses
 from releases.gates.references import reads, references_of
 from releases.gates.tokens import conjuncts_of
+from releases.gates.violations import UNLISTED, find_violations, merge_violations
 from releases.outcomes import EvidenceOutcome, GateVerdict
 from releases.parsers.known import kind_named
 from releases.parsers.port import Facts
@@ -95,6 +96,7 @@ def combine(outcomes: Iterable[GateOutcome]) -> GateOutcome:
         ordered[0].outcome,
         " ".join(dict.fromkeys(one.sentence for one in deciding)),
         " ".join(dict.fromkeys(one.satisfied_by for one in deciding if one.satisfied_by)),
+        merge_violations(one.violations for one in deciding),
     )
 
 
@@ -122,7 +124,7 @@ def _with_card(gate: Gate, card: CardSeen, answer: GateOutcome) -> GateOutcome:
     if answer.outcome == GateVerdict.PASS or not card.sentence:
         return answer
     wanted = gate.satisfied_by or card.remedy or answer.satisfied_by
-    return GateOutcome(answer.outcome, f"{answer.sentence} {card.sentence}", wanted)
+    return replace(answer, sentence=f"{answer.sentence} {card.sentence}", satisfied_by=wanted)
 
 
 def unfit(
@@ -133,7 +135,9 @@ def unfit(
     if why is None:
         return None
     verdict, sentence = why
-    return GateOutcome(verdict, sentence, sentences.upload(kind, item))
+    # Nobody has assessed the content of an unusable report, so a waiver applies to this one only.
+    details = {sentence: 1, UNLISTED: 1} if evidence else {}
+    return GateOutcome(verdict, sentence, sentences.upload(kind, item), details)
 
 
 def _why_unfit(
@@ -198,15 +202,20 @@ def _ask(gate: Gate, item: Item, variables: Mapping[str, Json]) -> GateOutcome:
         verdict = GateVerdict.ERROR
         sentence = f"{item}: {sentences.could_not_answer(error, gate.expression, variables)}"
     else:
-        verdict, sentence = gate.refusal, f"{item}: {_broken(rule, variables)}."
+        failed = _failed_conditions(rule, variables)
+        return GateOutcome(
+            gate.refusal,
+            f"{item}: {'; '.join(sentences.seen(part, variables) for part in failed)}.",
+            sentences.what_would_satisfy(gate, item),
+            find_violations(failed, variables, gate.evidence),
+        )
     return GateOutcome(verdict, sentence, sentences.what_would_satisfy(gate, item))
 
 
-def _broken(rule: Rule, variables: Mapping[str, Json]) -> str:
-    """Name the parts of the rule that do not hold, with what they saw."""
+def _failed_conditions(rule: Rule, variables: Mapping[str, Json]) -> list[str]:
+    """Return the parts of the rule that are false, or the whole rule if no single part is."""
     parts = conjuncts_of(rule.expression)
-    broken = [part for part in parts if _does_not_hold(part, variables)]
-    return "; ".join(sentences.seen(part, variables) for part in broken or [rule.expression])
+    return [part for part in parts if _does_not_hold(part, variables)] or [rule.expression]
 
 
 def _does_not_hold(part: str, variables: Mapping[str, Json]) -> bool:

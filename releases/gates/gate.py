@@ -100,7 +100,7 @@ class Gate:
     """One gate of a policy: it has an `expression`, or one of the other questions (`releases.gates.asks`).
 
     `evidence` is the kind it needs; without one it reads no report. What reports of the kind `excused_by`
-    excuse does not count.
+    excuse does not count. With `require_ci`, a report uploaded by a person blocks.
     """
 
     name: str
@@ -117,6 +117,12 @@ class Gate:
     fairness: Fairness | None = None
     licenses: Licenses | None = None
     excused_by: str | None = None
+    require_ci: bool = False
+
+    @property
+    def reads_reports(self) -> bool:
+        """Whether uploaded reports can affect the outcome."""
+        return bool(self.evidence or self.compare or self.reproducibility)
 
     @property
     def refusal(self) -> GateVerdict:
@@ -131,3 +137,12 @@ class GateOutcome:
     outcome: GateVerdict
     sentence: str
     satisfied_by: str = ""
+    details: Mapping[str, float] = field(default_factory=dict, compare=False)
+    """The violations, where the sentence alone does not identify them."""
+
+    @property
+    def violations(self) -> Mapping[str, float]:
+        """What a waiver has to cover; see `releases.gates.violations`."""
+        if self.outcome in {GateVerdict.PASS, GateVerdict.WARN}:
+            return {}
+        return self.details or {self.sentence: 1}

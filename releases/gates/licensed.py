@@ -5,6 +5,7 @@ from typing import Final
 
 from releases.gates.asks import Licenses, UnknownLicenses
 from releases.gates.gate import Gate, GateOutcome, Item
+from releases.gates.violations import UNLISTED
 from releases.outcomes import GateVerdict
 from releases.parsers.kind import as_list, as_mapping
 from releases.parsers.licenses import NOT_STATED, Standing, standing_of
@@ -16,8 +17,8 @@ _SHOWN: Final = 10
 def judge_licenses(gate: Gate, rule: Licenses, item: Item, facts: Facts) -> GateOutcome:
     """Ask the rule about every licence that the SBOM states; a denied one says more than an unknown one."""
     said = list(_objections(rule, facts))
-    denied = [sentence for standing, sentence in said if standing == Standing.DENIED]
-    unknown = [sentence for standing, sentence in said if standing == Standing.UNKNOWN]
+    denied = [sentence for standing, sentence, _ in said if standing == Standing.DENIED]
+    unknown = [sentence for standing, sentence, _ in said if standing == Standing.UNKNOWN]
     if not said:
         count = facts.get("components")
         return GateOutcome(
@@ -33,11 +34,14 @@ def judge_licenses(gate: Gate, rule: Licenses, item: Item, facts: Facts) -> Gate
         "Replace them, or let whoever writes the policy allow the licence or except the package."
     )
     return GateOutcome(
-        verdict, f"{item}: {' '.join(shown[:_SHOWN])}{more}", gate.satisfied_by or wanted
+        verdict,
+        f"{item}: {' '.join(shown[:_SHOWN])}{more}",
+        gate.satisfied_by or wanted,
+        {violation: 1 for *_, violations in said for violation in violations},
     )
 
 
-def _objections(rule: Licenses, facts: Facts) -> Iterator[tuple[Standing, str]]:
+def _objections(rule: Licenses, facts: Facts) -> Iterator[tuple[Standing, str, list[str]]]:
     for each in map(as_mapping, as_list(facts.get("expressions"))):
         expression = str(each["expression"])
         standing = standing_of(expression, allow=rule.allow, deny=rule.deny)
@@ -49,7 +53,11 @@ def _objections(rule: Licenses, facts: Facts) -> Iterator[tuple[Standing, str]]:
         # An exception holds only where every package under the licence is listed.
         if standing == Standing.ALLOWED or (not left and count == len(packages)):
             continue
-        yield standing, f"{_what(expression, standing)}: {_named(left or packages, count)}."
+        problem = _what(expression, standing)
+        violations = [f"{problem}: {_without_version(name)}" for name in left]
+        if count != len(packages):
+            violations.append(UNLISTED)
+        yield standing, f"{problem}: {_named(left or packages, count)}.", violations
 
 
 def _what(expression: str, standing: Standing) -> str:

@@ -63,6 +63,7 @@ def evaluate_on_reports(
         outcome.outcome,
         f"{outcome.sentence} {_read_from(reports)}",
         remedy or outcome.satisfied_by,
+        outcome.violations,
     )
 
 

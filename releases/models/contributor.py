@@ -7,9 +7,9 @@ from releases.models.change_request import ChangeRequest
 
 
 class Contributor(models.Model):
-    """Somebody who asked for it, sealed the release, or wrote, trained or registered something in it.
+    """Somebody who asked for it, sealed the release, wrote or trained something in it, or uploaded evidence.
 
-    These may not sign it (``releases.eligibility``), and want to know what becomes of it.
+    These may not approve it (``releases.duties.involvement``), and want to know what becomes of it.
     """
 
     change_request = models.ForeignKey(ChangeRequest, models.CASCADE, related_name="contributors")

@@ -45,6 +45,8 @@ class Waiver(models.Model):
     """What the gate answered when it was waived."""
     found = models.TextField()
     """Why, in the gate's words."""
+    scope = models.JSONField(null=True, blank=True)
+    """Artifact version id (or "release") → the accepted violations. Null for waivers of older releases."""
     reason = models.TextField(max_length=2000)
     compensating_control = models.TextField(max_length=2000, blank=True)
     waived_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
@@ -72,6 +74,13 @@ class Waiver(models.Model):
 
     def __str__(self) -> str:
         return f"waiver of {self.gate}"
+
+    @property
+    def covers(self) -> list[str] | None:
+        """The accepted violations; None if the waiver predates their recording."""
+        if self.scope is None:
+            return None
+        return sorted({name for violations in self.scope.values() for name in violations})
 
     @property
     def is_standing(self) -> bool:

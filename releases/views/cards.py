@@ -21,7 +21,7 @@ from catalog.project_permissions import ProjectPermissions, permissions_in
 from catalog.views.page import FormPage, Page, PageAction
 from catalog.views.refusals import status_of
 from releases.actions.import_card import import_card
-from releases.actions.review_card import may_review, review_card
+from releases.actions.review_card import review_card, why_not_reviewer
 from releases.actions.save_card import save_card
 from releases.cards.card_state import missing_in
 from releases.cards.content import OWNER, TIER, differences
@@ -160,8 +160,8 @@ class CardPage(Page):
             return {}
         if not card.is_complete:
             return {"why_not": "A card is reviewed when it is complete."}
-        if not may_review(card, self.caller):
-            return {"why_not": "You wrote some of it, so somebody else reviews it."}
+        if reason := why_not_reviewer(card, self.caller):
+            return {"why_not": reason}
         return {"review_form": ReviewCardForm(initial={"revision": card.revision})}
 
 

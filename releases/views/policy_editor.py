@@ -33,7 +33,14 @@ from releases.forms.policies import (
     with_preset,
     with_signers,
 )
-from releases.forms.policy_draft import SIGNED, asked_in, signers_in, times_in, without
+from releases.forms.policy_draft import (
+    SIGNED,
+    asked_in,
+    signers_in,
+    times_in,
+    toggle_require_ci,
+    without,
+)
 from releases.forms.policy_times import TimesForm
 from releases.models import PolicyVersion
 from releases.policy_document import Policy as Document
@@ -108,7 +115,7 @@ class EditPolicyPage(FormPage, PolicyPage):
     def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Save the document; or check it, or add or take out what was picked, and show it unsaved."""
         picked = request.POST
-        if not {"add", "remove", "check"} & picked.keys():
+        if not {"add", "remove", "toggle_ci", "check"} & picked.keys():
             return super().post(request, **kwargs)
         form = self.form(request.POST)
         if "check" in picked:
@@ -123,6 +130,9 @@ class EditPolicyPage(FormPage, PolicyPage):
                 else:
                     document, wanted = with_preset(document, picked["add"], picked.dict())
                 said = f"One more rule: {wanted}. Nothing is saved yet."
+            elif "toggle_ci" in picked:
+                document, wanted = toggle_require_ci(document, picked["toggle_ci"])
+                said = f"{wanted} Nothing is saved yet."
             else:
                 document, wanted = without(document, picked["remove"])
                 said = f"No longer asked for: {wanted}. Nothing is saved yet."

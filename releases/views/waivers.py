@@ -3,16 +3,22 @@
 from typing import Any
 
 from django import forms
+from django.http import HttpResponse
 from django.shortcuts import get_object_or_404
 from django.urls import reverse
 from django.utils.functional import cached_property
 from django.utils.text import Truncator
 
+from audit.errors import NotRecordable
+from catalog.errors import DomainError
+from catalog.models import the_portal
 from catalog.permissions import Permission, allowed, require
 from catalog.views.page import FormPage, Page, PageAction
 from catalog.views.paging import slice_of
 from releases.actions.end_waiver import end_waiver
+from releases.actions.reevaluate import reevaluate
 from releases.actions.waive import waivable, waive
+from releases.errors import StaleStatement
 from releases.forms.waivers import EndWaiverForm, WaiveForm
 from releases.models import ChangeRequest, Waiver
 from releases.models.waiver import WaiverQuerySet
@@ -83,7 +89,8 @@ class WaiveGate(FormPage):
         """The request of the address; 404 for one that may not be seen."""
         visible = ChangeRequest.objects.visible_to(self.caller)
         return get_object_or_404(
-            visible.select_related("environment__project", "release"), pk=self.kwargs["number"]
+            visible.select_related("environment__project", "release", "statement"),
+            pk=self.kwargs["number"],
         )
 
     def form(self, data: Any = None) -> forms.Form:
@@ -98,7 +105,19 @@ class WaiveGate(FormPage):
             ],
             versions=[(each.pk, f"{each}, wherever it is asked for there") for each in versions],
             label=request.label,
+            statement_digest=request.statement.digest if request.statement else "",
         )
+
+    def refused(self, error: DomainError | NotRecordable, form: forms.Form | None) -> HttpResponse:
+        """Keep what was typed; if the gates changed meanwhile, show their current results."""
+        if isinstance(error, StaleStatement):
+            reevaluate(self.change_request.number, by=the_portal())
+            self.change_request.refresh_from_db()
+            data = self.request.POST.copy()
+            data["statement_digest"] = error.extra["statement_digest"]
+            form = self.form(data)
+            form.full_clean()
+        return super().refused(error, form)
 
     def context(self) -> dict[str, Any]:
         """Refuse the form to those who may not use it."""
@@ -106,8 +125,8 @@ class WaiveGate(FormPage):
         require(Permission.WAIVE_GATE, self.caller, request.environment)
         return {
             "title": f"Waive a gate of {request.label}",
-            "lead": "The gate goes on saying what is wrong, and lets through until the waiver ends. "
-            "Everybody who signs the change signs the waiver with it.",
+            "lead": "The waiver covers the gate's current findings until it expires. New or worse findings "
+            "block again. Approvers see the waiver and approve it with the change.",
             "submit_label": "Waive it",
             "cancel_url": self.back(),
             "crumbs": [("Change requests", "/change-requests/"), (request.label, self.back())],

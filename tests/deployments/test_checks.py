@@ -147,6 +147,15 @@ def test_a_person_says_whether_it_is_good(payments, api, client, arrived, result
     assert "To look at" not in said(client.get("/"))
 
 
+def test_author_cannot_pass_the_verification_in_a_protected_environment(client, arrived):
+    deployment, _ = arrived
+    request = deployment.change_request
+    request.contributors.create(person=factories.person("olga"))
+    type(request.environment).objects.update(protected=True)
+    assert "nobody verifies their own change" in said(say(client, deployment, "succeeded"))
+    assert "Your word is recorded." in said(say(client, deployment, "failed"))
+
+
 def test_those_who_may_deploy_there_are_told_once_that_their_word_is_awaited(payments, arrived):
     deployment, _ = arrived
     type(deployment).objects.filter(pk=deployment.pk).update(try_again_at=None)

@@ -1,0 +1,71 @@
+"""Manual evidence: reports uploaded by a person instead of a service account."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from typing import Final
+
+from catalog.models import User, UserKind
+from releases.duties.involvement import Involvement
+from releases.gates import EvidenceSeen, GateOutcome, Item
+from releases.gates.sentences import report_name
+from releases.gates.violations import UNLISTED
+from releases.models import Evidence
+from releases.outcomes import GateVerdict
+from releases.parsers.excuses.port import EXCUSING
+from releases.parsers.kind import as_list, as_mapping
+from releases.standing_reports import Reports, label_of
+
+IGNORED_VEX: Final = "VEX statements uploaded by someone involved in this change were ignored."
+
+_MAX_NAMED: Final = 5
+
+
+def find_manual_uploaders(reports: Iterable[Evidence]) -> frozenset[int]:
+    """Return the uploaders of these reports who are people; at most one query."""
+    uploaders = {report.added_by_id for report in reports}
+    people = User.objects.filter(pk__in=uploaders, kind=UserKind.PERSON)
+    return frozenset(people.values_list("pk", flat=True))
+
+
+def block_manual_evidence(
+    outcome: GateOutcome, item: Item, manual: Sequence[Evidence]
+) -> GateOutcome:
+    """Return the outcome of a gate with ``require_ci`` that read these manual reports.
+
+    They block instead of being skipped: a manual report may have replaced a failing one from CI.
+    """
+    names = ", ".join(label_of(report) for report in manual[:_MAX_NAMED])
+    problem = (
+        f"This gate requires evidence from CI, but the {report_name(manual[0].kind)} for {item} "
+        f"was uploaded manually: {names}."
+    )
+    return GateOutcome(
+        GateVerdict.INCONCLUSIVE,
+        problem if outcome.outcome.lets_through else f"{problem} {outcome.sentence}",
+        "Upload a report with the same name from the pipeline, using a service account.",
+        {**outcome.violations, problem: 1, UNLISTED: 1},
+    )
+
+
+def without_own_vex(
+    vex: Reports, people: frozenset[int], involvement: Involvement
+) -> list[EvidenceSeen]:
+    """Return the VEX reports without the suppressions that involved people uploaded.
+
+    Their other statements still count, so that ignoring a report never makes a gate pass.
+
+    Args:
+        people: the uploaders who are people. A service account's permission to upload VEX is enough.
+    """
+    return [
+        _without_suppressions(report)
+        if row.added_by_id in people and involvement.reason(row.added_by_id, row.added_at)
+        else report
+        for row, report in zip(vex.rows, vex.seen, strict=True)
+    ]
+
+
+def _without_suppressions(report: EvidenceSeen) -> EvidenceSeen:
+    statements = as_list(report.facts.get("excuses"))
+    kept = [one for one in statements if as_mapping(one).get("status") not in EXCUSING]
+    return replace(report, facts={**report.facts, "excuses": kept})

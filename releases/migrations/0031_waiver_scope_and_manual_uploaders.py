@@ -1,0 +1,22 @@
+import django.contrib.postgres.fields
+from django.db import migrations, models
+
+
+class Migration(migrations.Migration):
+
+    dependencies = [
+        ('releases', '0030_pipeline_runs'),
+    ]
+
+    operations = [
+        migrations.AddField(
+            model_name='gateresult',
+            name='manual_uploaders',
+            field=django.contrib.postgres.fields.ArrayField(base_field=models.BigIntegerField(), db_default=models.Value([], django.contrib.postgres.fields.ArrayField(base_field=models.BigIntegerField(), size=None)), default=list, size=None),
+        ),
+        migrations.AddField(
+            model_name='waiver',
+            name='scope',
+            field=models.JSONField(blank=True, null=True),
+        ),
+    ]
