@@ -42,6 +42,11 @@ class ReleaseEvent(EventName):
         "The gates let {object} through; it awaits approval by {rules}.",
         "awaiting_approval",
     )
+    APPROVERS_ADDED = (
+        "releases.approvers_added",
+        "More people can now approve {object}.",
+        "awaiting_approval",
+    )
     COMMENTED = "releases.commented", "{actor} said on {object}: {text}", "commented"
     ASKED = "releases.asked", "{actor} asked {whom} about {object}: {text}", "asked"
     CHANGES_ASKED = (

@@ -6,7 +6,7 @@ Reading only. ``releases.settling`` draws the consequences.
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any, Final
 
 from django.conf import settings
@@ -18,8 +18,9 @@ from releases.authorship import Authors, authors_of, brought_along
 from releases.bars import BarOn, bars_on, standing
 from releases.baselines.effective import effective_policy
 from releases.dry_run import DryRun, DryRunResult, dry_run_of, obstacles_of
+from releases.duties.involvement import Involvement, find_involvement
 from releases.eligibility import Approvers, approvers_of
-from releases.findings import GateFinding, findings_of
+from releases.findings import GateFinding, findings_of, past_findings
 from releases.history import check_rollback
 from releases.may_begin import MayBegin, may_begin
 from releases.models import (
@@ -52,6 +53,7 @@ class Evaluation:
     policy: Policy | None
     gates: tuple[GateFinding, ...]
     authors: Authors
+    involvement: Involvement
     approvers: Approvers | None
     document: Mapping[str, Any]
     digest: str
@@ -146,33 +148,34 @@ def evaluate(
     authors = authors_of(versions, brought_along(steps))
     signed_before = _signed_before(change_request)
     for_gates = authors if signed_before is None else authors.as_before()
-    approvers = (
-        approvers_of(change_request, policy.approvals, versions, authors, signed_before or set())
-        if policy
-        else None
-    )
+    involvement = find_involvement(change_request, versions, authors, signed_before or set())
     gates: tuple[GateFinding, ...] = ()
-    if policy and approvers:
-        asked = findings_of(change_request, policy, items, for_gates, at)
-        gates = tuple(with_waivers(asked, change_request, approvers.excluded, at))
+    if policy:
+        asked = findings_of(change_request, policy, items, for_gates, at, involvement)
+        involvement = involvement.with_uploaders(who for gate in asked for who in gate.uploaders)
+        past = partial(past_findings, change_request, policy, items)
+        gates = tuple(with_waivers(asked, change_request, involvement, at, past))
+    all_rules = policy.approvals if policy else ()
     standard = None
     if policy:
-        all_rules = policy.approvals
         policy, standard = effective.apply_standard_changes(
             policy,
             change_request.kind,
             lambda section: judge_standard(section, change_request, steps, gates),
         )
-        if policy.approvals and policy.approvals != all_rules:
-            approvers = approvers_of(
-                change_request, policy.approvals, versions, authors, signed_before or set()
-            )
     bars = bars_on(change_request.release, versions)
     stated = [finding.as_input for finding in gates]
     document = statement_of(
         change_request, effective, stated, steps, bars, standard.stated if standard else None
     )
     digest = digest_of_statement(document)
+    approvers, approvals = None, []
+    if policy:
+        given = _unexpired_approvals(change_request, digest, policy, at)
+        rules = policy.approvals or all_rules
+        approvers = approvers_of(change_request.environment, rules, involvement, given, at)
+        eligible = {person for rule in policy.approvals for person in approvers.eligible(rule.name)}
+        approvals = [approval for approval in given if approval.person_id in eligible]
     known, can_be_tried = _of_target(change_request, versions)
     dry_run = dry_run_of(change_request, document["target"]) if can_be_tried else None
     return Evaluation(
@@ -181,11 +184,12 @@ def evaluate(
         policy=policy,
         gates=gates,
         authors=authors,
+        involvement=involvement,
         approvers=approvers,
         document=document,
         digest=digest,
         steps=tuple(steps),
-        approvals=tuple(_standing(change_request, digest, policy, approvers, at)),
+        approvals=tuple(approvals),
         obstacles=(
             *_obstacles(change_request, policy if version else None, approvers),
             *effective.obstacles(change_request.environment),
@@ -255,24 +259,14 @@ def _seen_by_nobody(
     ]
 
 
-def _standing(
-    change_request: ChangeRequest,
-    digest: str,
-    policy: Policy | None,
-    approvers: Approvers | None,
-    at: datetime,
+def _unexpired_approvals(
+    change_request: ChangeRequest, digest: str, policy: Policy, at: datetime
 ) -> list[Approval]:
-    if policy is None or approvers is None:
-        return []
     oldest = at - timedelta(hours=policy.approval_ttl_hours) if policy.approval_ttl_hours else None
-    may_sign = frozenset[int]().union(*(approvers.eligible(rule.name) for rule in policy.approvals))
-    return [
-        approval
-        for approval in change_request.approvals.filter(
-            voided_at=None, decision=ApprovalDecision.APPROVED, statement__digest=digest
-        )
-        if approval.person_id in may_sign and (oldest is None or approval.given_at > oldest)
-    ]
+    approvals = change_request.approvals.filter(
+        voided_at=None, decision=ApprovalDecision.APPROVED, statement__digest=digest
+    ).select_related("person")
+    return [approval for approval in approvals if oldest is None or approval.given_at > oldest]
 
 
 def _look_again_at(gates: Sequence[GateFinding], at: datetime) -> datetime:

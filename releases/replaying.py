@@ -17,8 +17,9 @@ from typing import Any, Final
 from django.db.models import F, Q
 from django.utils import timezone
 
-from catalog.models import ArtifactVersion, Environment
+from catalog.models import ArtifactVersion, Environment, UserKind
 from releases.baselines.effective import EffectivePolicy, effective_policy, evaluated_policy
+from releases.duties.manual_evidence import block_manual_evidence
 from releases.eligibility import holders_at
 from releases.findings import KNOWN_AUTHORS
 from releases.gates import Context, Gate, Item, evaluate_on_reports
@@ -187,7 +188,9 @@ def _reports(
         return found
     about = Q(artifact_version__in=versions) | Q(release__in=releases)
     rows = Evidence.objects.filter(about, kind__in=kinds).only(*_OF_REPORTS)
-    rows = rows.annotate(replaced_at=F("replaced_by__added_at"))
+    rows = rows.annotate(
+        replaced_at=F("replaced_by__added_at"), is_manual=Q(added_by__kind=UserKind.PERSON)
+    )
     for row in rows.order_by("pk"):
         key = ("version", row.artifact_version_id) if row.artifact_version_id else None
         found[*(key or ("release", row.release_id or 0)), row.kind].append(row)
@@ -317,6 +320,9 @@ class _Judge:
                 said = evaluate_on_reports(
                     gate, seen, reports.seen, context, at, missing=reports.missing
                 )
+                manual = [row for row in reports.rows if row.is_manual]  # type: ignore[attr-defined]  # annotated
+                if gate.require_ci and manual:
+                    said = block_manual_evidence(said, seen, manual)
                 yield said.outcome, said.sentence
         yield from self._before(request, past, at, waived)
         yield self._authors(results)

@@ -42,6 +42,7 @@ class Report:
     sha256: str
     received_at: datetime
     received_from: str
+    is_manual: bool
     parser: str
     valid_until: datetime | None
     is_expired: bool
@@ -72,6 +73,7 @@ def report_of(evidence: Evidence) -> Report:
         sha256=f"sha256:{evidence.sha256}",
         received_at=evidence.added_at,
         received_from=evidence.added_by.display_name,
+        is_manual=evidence.added_by.is_person,
         parser=f"{evidence.kind} parser {evidence.parser_version}",
         valid_until=evidence.valid_until,
         is_expired=evidence.valid_until is not None and evidence.valid_until <= timezone.now(),

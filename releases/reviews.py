@@ -1,6 +1,5 @@
 """What an emergency change owes afterwards: a review by somebody who neither asked for it nor made it."""
 
-from collections.abc import Set as AbstractSet
 from datetime import timedelta
 
 from django.db.models import Count, Exists, OuterRef, Q
@@ -12,6 +11,7 @@ from audit.record import record
 from catalog.models import Absence, EnvironmentUserObjectPermission, User, UserKind
 from releases.audit_events import ReleaseEvent
 from releases.baselines.effective import evaluated_policy
+from releases.duties.involvement import Involvement, recorded_involvement
 from releases.models import ChangeKind, ChangeRequest, Review
 
 CARRIED_OUT_BY = "deployments.attested"
@@ -37,13 +37,13 @@ def open_review(change_request: ChangeRequest, *, by: User) -> None:
     )
 
 
-def made_it(change_request: ChangeRequest) -> AbstractSet[int]:
-    """Return who asked for the change, made what is in it, or carried it out by hand."""
-    by_hand = Event.objects.filter(stream=change_request.audit_stream, type=CARRIED_OUT_BY)
-    return {
-        *change_request.contributors.values_list("person", flat=True),
-        *User.objects.filter(pseudonym__in=by_hand.values("actor")).values_list("pk", flat=True),
-    }
+def review_involvement(change_request: ChangeRequest) -> Involvement:
+    """Return who may not review the change: everyone involved, and anyone who deployed it manually."""
+    attestations = Event.objects.filter(stream=change_request.audit_stream, type=CARRIED_OUT_BY)
+    operators = User.objects.filter(pseudonym__in=attestations.values("actor"))
+    return recorded_involvement(change_request).including(
+        operators.values_list("pk", flat=True), "had a part in this change"
+    )
 
 
 def _owner(change_request: ChangeRequest) -> User | None:
@@ -55,15 +55,15 @@ def _owner(change_request: ChangeRequest) -> User | None:
         content_object_id=change_request.environment_id, user__kind=UserKind.PERSON
     ).with_permission("approve_change")
     signed = set(change_request.approvals.filter(voided_at=None).values_list("person", flat=True))
-    people = User.objects.filter(pk__in=may_sign.values("user")).exclude(
-        pk__in=made_it(change_request)
-    )
+    people = User.objects.filter(pk__in=may_sign.values("user"))
+    involvement, now = review_involvement(change_request), timezone.now()
     owed = Count("reviews_owed", filter=Q(reviews_owed__reviewed_at=None))
     away = Exists(
         Absence.objects.ahead().filter(person=OuterRef("pk"), starts_at__lte=timezone.now())
     )
     found = people.annotate(owed=owed, away=away).order_by("away", "owed", "pk")
-    return min(found, key=lambda each: (each.away, each.pk in signed), default=None)
+    uninvolved = [person for person in found if not involvement.reason(person.pk, now)]
+    return min(uninvolved, key=lambda each: (each.away, each.pk in signed), default=None)
 
 
 def _hours(change_request: ChangeRequest) -> int:

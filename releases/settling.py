@@ -58,8 +58,12 @@ def settle(
             why=why,
             statement_digest=evaluation.digest,
         )
-    went_back = change_request.goes_back
+    went_back, waited_for = change_request.goes_back, set(change_request.waiting_for)
     _keep(change_request, evaluation)
+    is_awaited = stays and change_request.state == ChangeRequestState.AWAITING_APPROVAL
+    if is_awaited and set(change_request.waiting_for) - waited_for:
+        # Notifies a new delegate or member of a request that was already waiting.
+        record(ReleaseEvent.APPROVERS_ADDED, subject=change_request, by=by)
     if change_request.goes_back and not went_back:
         _say_that_it_goes_back(change_request, evaluation, by=by)
     if not stays:
@@ -169,6 +173,7 @@ def results_of(
             evidence=finding.evidence,
             reports=[*finding.reports.listed(), *finding.excuses.named()],
             waiver=finding.waiver,
+            manual_uploaders=sorted(finding.uploaders),
             evaluated_at=evaluation.at,
         )
         for position, finding in enumerate(evaluation.gates)

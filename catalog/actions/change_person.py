@@ -10,7 +10,7 @@ from catalog.models import Identity, IdentityKind, User
 from catalog.permissions import PortalPermission, require_portal
 from catalog.protection.access import review_identity_addition
 from catalog.protection.review import reviewed_action
-from catalog.reach import reevaluate_projects_of
+from catalog.reach import reevaluate_authorship
 from catalog.validation import apply_changes, refusing_duplicates
 
 
@@ -62,7 +62,7 @@ def change_person(
         what=", ".join(name.replace("_", " ") for name in changed),
     )
     if "email" in changed:
-        reevaluate_projects_of(person)
+        reevaluate_authorship(person)
     return person
 
 

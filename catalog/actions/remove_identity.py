@@ -10,7 +10,7 @@ from catalog.models import Identity, IdentityKind, User, UserKind
 from catalog.permissions import PortalPermission, require_portal
 from catalog.protection.access import review_identity_removal
 from catalog.protection.review import reviewed_action
-from catalog.reach import reevaluate_projects_of
+from catalog.reach import reevaluate_authorship
 
 
 @reviewed_action
@@ -41,4 +41,4 @@ def remove_identity(identity: Identity, *, by: User) -> None:
         private={"person": name_of(person), "identity": about(person, value)},
         kind=kind,
     )
-    reevaluate_projects_of(person)
+    reevaluate_authorship(person)

@@ -14,6 +14,7 @@ from deployments.models import Deployment, DeploymentState, DeploymentStep, Step
 from deployments.pipeline_runs import is_deployed_manually
 from deployments.queue import nudge
 from deployments.results import Result, checked, take
+from releases.duties.involvement import require_independent_verifier
 
 
 @transaction.atomic(durable=True)
@@ -30,6 +31,7 @@ def attest(
     Raises:
         NotFound: there is no such deployment.
         NotPermitted: without ``deploy_to_environment``, or the caller is any other service account.
+        SelfApproval: in a protected environment, the user would pass the verification of their own change.
         NotWaiting: it is neither by hand nor at such a check, or has ended.
         InvalidInput: the result or the comment does not fit.
     """
@@ -92,6 +94,8 @@ def _answer(
 ) -> None:
     """Write it where the worker looks; it goes on, or puts back what ran before."""
     outcome, said = checked(result, comment)
+    if outcome == Result.SUCCEEDED:
+        require_independent_verifier(deployment.change_request, by)
     step.record = {**step.record, WORD: str(outcome)}
     step.save(update_fields=["record"])
     deployment.try_again_at = None  # its time has come

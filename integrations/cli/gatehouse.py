@@ -40,6 +40,8 @@ MAX_GATE_PAUSE = 10.0
 RENEW_BEFORE = 180
 """Seconds before the end of a token that the CI's identity was exchanged for."""
 FROM_THE_BEGINNING = "0" * 40
+MAX_AUTHORS = 450
+"""The portal accepts 500; the rest is left for authors who are added later."""
 MOST_COMMITS = 200
 """People read them; more would be skipped."""
 
@@ -655,11 +657,32 @@ class Checkout:
                 return commit
         return FROM_THE_BEGINNING
 
+    def starting_commit(self, project_created_at: str) -> str:
+        """Return the last commit from before the project existed, never HEAD; empty if there is none."""
+        from calendar import timegm
+
+        created = timegm(time.strptime(project_created_at[:19], "%Y-%m-%dT%H:%M:%S"))
+        form = "--format=%H %at %ct"
+        log = self.git("log", "--no-show-signature", "--first-parent", form, self.commit, "--")
+        start = ""
+        # Oldest first, so that a backdated commit cannot move the start past newer ones.
+        for commit, *times in map(str.split, reversed((log or "").splitlines()[1:])):
+            if max(map(int, times), default=created) >= created:
+                break
+            start = commit
+        return start
+
     def authors(self, since: str) -> tuple[list[dict[str, str]], bool]:
         """Return everybody whom a commit after that one names, and whether the clone hides some."""
-        form = "%x00%H%n%aN <%aE>%n%cN <%cE>%n%(trailers:key=Co-authored-by,valueonly)"
+        # Lower-case placeholders ignore .mailmap, which may add an identity but must not hide one.
+        form = (
+            "%x00%H%n%an <%ae>%n%cn <%ce>%n%aN <%aE>%n%cN <%cE>%n"
+            "%(trailers:key=Co-authored-by,valueonly)"
+        )
         span = self.commit if since == FROM_THE_BEGINNING else f"{since}..{self.commit}"
-        log = self.git("log", "--no-show-signature", f"--format={form}", span, "--")
+        log = self.git(
+            "--no-replace-objects", "log", "--no-show-signature", f"--format={form}", span, "--"
+        )
         if log is None:
             raise Stop(WRONG_USE, f"git could not tell who wrote {span}.")
         people: dict[str, dict[str, str]] = {}
@@ -668,7 +691,8 @@ class Checkout:
             commit, *lines = each.splitlines()
             commits.add(commit)
             for line in lines:
-                if found := re.fullmatch(r"\s*(.*?)\s*<([^<>]+)>\s*", line):
+                found = re.fullmatch(r"\s*(.*?)\s*<([^<>]*)>\s*", line)
+                if found and any(found.groups()):
                     name, email = found.groups()
                     people.setdefault(f"{name} {email}", {"name": name[:254], "email": email[:254]})
         return list(people.values()), bool(commits & self._cut_off())
@@ -797,8 +821,13 @@ def of_file(path: str) -> dict[str, Any]:
     }
 
 
-def source_of(portal: Portal, artifact: str, settings: argparse.Namespace) -> dict[str, Any]:
-    """Return where it came from and who wrote it since the version that was registered before."""
+def source_of(
+    portal: Portal, artifact: str, settings: argparse.Namespace, start: str | None = None
+) -> dict[str, Any]:
+    """Return where it came from and who wrote it since the version that was registered before.
+
+    `start` is the starting commit that the portal has recorded, if it rejected the computed one.
+    """
     checkout, ci = Checkout(), this_ci()
     source: dict[str, Any] = {
         "build_url": filled(ci.build),
@@ -824,6 +853,15 @@ def source_of(portal: Portal, artifact: str, settings: argparse.Namespace) -> di
         if since != FROM_THE_BEGINNING
         else {"authors": authors}
     )
+    if since == FROM_THE_BEGINNING:
+        if start is None:
+            start = checkout.starting_commit(portal.get(portal.project)["created_at"])
+        since = checkout.since("", [start])
+        if since != FROM_THE_BEGINNING:
+            recent = checkout.authors(since)[0]
+            former = [author for author in authors if author not in recent]
+            former = former[: max(0, MAX_AUTHORS - len(recent))]
+            source |= {"authors": recent, "starting_commit": since, "earlier_authors": former}
     source["commits"] = checkout.commits(since)
     source["repository"] = checkout.home()
     return {name: value for name, value in source.items() if value}
@@ -851,10 +889,14 @@ def register(portal: Portal, what: str, settings: argparse.Namespace) -> dict[st
                 "register --name gives another."
             )
             raise Stop(stop.status, sentence, stop.problem) from stop
-        if "source.build_url" not in wrong:
+        if not {"source.build_url", "source.starting_commit"} & wrong.keys():
             raise
-        portal.voice.warn(f"The build's address is left out: {stop.sentence}")
-        del body["source"]["build_url"]
+        if "source.starting_commit" in wrong:
+            recorded = stop.problem.get("starting_commit", "")
+            body["source"] = source_of(portal, thing["artifact"], settings, recorded)
+        if "source.build_url" in wrong:
+            portal.voice.warn(f"The build's address is left out: {stop.sentence}")
+            del body["source"]["build_url"]
         made = portal.post(f"{portal.project}artifact-versions/", body)
     count = len(made["source"]["authors"])
     authors = "1 author" if count == 1 else f"{count} authors"

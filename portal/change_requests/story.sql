@@ -29,6 +29,10 @@ SELECT json_build_object(
             'evidence', CASE WHEN ev.id IS NOT NULL THEN json_build_object(
                 'id', ev.id, 'kind', ev.kind, 'artifact_version_id', ev.artifact_version_id
             ) END,
+            'uploader_names', ARRAY(
+                SELECT coalesce(nullif(mu.full_name, ''), mu.username) FROM catalog_user mu
+                WHERE mu.id = ANY(g.manual_uploaders) ORDER BY mu.id
+            ),
             'waiver', CASE WHEN w.id IS NOT NULL THEN to_json(w) END,
             'waived_by', CASE WHEN w.id IS NOT NULL THEN {account} END
         ) ORDER BY g.position)

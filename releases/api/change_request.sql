@@ -25,7 +25,13 @@ SELECT json_build_object(
             'artifact_version', i.artifact_version_id,
             'evidence', g.evidence_id,
             'reports', g.reports,
-            'waiver', g.waiver_id
+            'waiver', g.waiver_id,
+            'manual_uploaders', ARRAY(
+                SELECT json_build_object(
+                    'username', mu.username, 'name', coalesce(nullif(mu.full_name, ''), mu.username)
+                )
+                FROM catalog_user mu WHERE mu.id = ANY(g.manual_uploaders) ORDER BY mu.id
+            )
         ) ORDER BY g.position)
         FROM releases_gateresult g LEFT JOIN releases_releaseitem i ON i.id = g.item_id
         WHERE g.change_request_id = cr.number

@@ -80,6 +80,13 @@ class OverrideSerializer(StrictSerializer):
     """Why it cannot wait."""
 
     reason = Text(max_length=2000)
+    reviewed = serializers.ListField(
+        child=Text(max_length=4000),
+        required=False,
+        max_length=100,
+        help_text="The `may_begin.reasons` that you reviewed. The call fails with 409 if another "
+        "restriction applies by now.",
+    )
 
 
 class PersonReadSerializer(serializers.Serializer[Any]):
@@ -133,6 +140,9 @@ class GateSerializer(serializers.Serializer[Any]):
     )
     waiver = serializers.IntegerField(
         allow_null=True, help_text="The waiver by which it lets through."
+    )
+    manual_uploaders = PersonReadSerializer(
+        many=True, help_text="People who manually uploaded its evidence. They cannot approve."
     )
 
 

@@ -79,6 +79,9 @@ class EvidenceSerializer(serializers.Serializer[Any]):
     parser_version = serializers.CharField()
     valid_until = serializers.DateTimeField(allow_null=True)
     added_by = serializers.CharField(source="added_by.username")
+    manual = serializers.BooleanField(
+        source="added_by.is_person", help_text="Uploaded by a person, not by a service account."
+    )
     added_at = serializers.DateTimeField()
     replaced_by = serializers.IntegerField(
         source="replaced_by_id",

@@ -62,8 +62,20 @@ WHERE l.environment_id = ANY(%(environments)s) AND l.unlocked_at IS NULL
 """
 _LET_THROUGH: Final = """
 SELECT hold ->> 'what', (hold ->> 'id')::bigint, (hold ->> 'until')::timestamptz
-FROM releases_override, jsonb_array_elements(holds) hold
-WHERE change_request_id = %(change_request)s ORDER BY releases_override.id
+FROM releases_override o, jsonb_array_elements(o.holds) hold
+WHERE o.change_request_id = %(change_request)s
+    -- A freeze that was rescheduled afterwards is not the one that was overridden.
+    AND NOT EXISTS (
+        SELECT FROM releases_period p
+        WHERE hold ->> 'what' = 'freeze' AND p.id = (hold ->> 'id')::bigint
+            AND (p.starts_at > o.given_at OR p.recurrence <> '' AND hold ->> 'until' IS NULL))
+    -- The environment may have been protected, or the person involved, only afterwards.
+    AND NOT EXISTS (
+        SELECT FROM releases_contributor c
+        JOIN releases_changerequest cr ON cr.number = c.change_request_id
+        JOIN catalog_environment e ON e.id = cr.environment_id AND e.protected
+        WHERE c.change_request_id = o.change_request_id AND c.person_id = o.given_by_id)
+ORDER BY o.id
 """
 
 

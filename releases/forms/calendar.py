@@ -154,6 +154,12 @@ class OverrideForm(forms.Form):
         widget=forms.Textarea(attrs={"rows": 3}),
         help_text="Everybody who signed reads this.",
     )
+    reviewed = forms.JSONField(required=False, widget=forms.HiddenInput)
+
+    def clean_reviewed(self) -> list[str] | None:
+        """Return the restrictions that the page showed, or None if it sent none."""
+        reviewed = self.cleaned_data["reviewed"]
+        return [str(text) for text in reviewed] if isinstance(reviewed, list) else None
 
 
 class LockForm(forms.Form):

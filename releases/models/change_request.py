@@ -319,7 +319,16 @@ class GateResult(models.Model):
         "Waiver", models.PROTECT, null=True, blank=True, related_name="+", db_index=False
     )
     """Why it lets through all the same."""
+    manual_uploaders = ArrayField(
+        models.BigIntegerField(),
+        default=list,
+        db_default=models.Value([], ArrayField(models.BigIntegerField())),
+    )
+    """Ids of the people who manually uploaded its evidence."""
     evaluated_at = models.DateTimeField()
+
+    uploader_names: "tuple[str, ...] | list[str]" = ()
+    """Names of ``manual_uploaders``, where the query selected them."""
 
     class Meta:
         ordering = ["position"]

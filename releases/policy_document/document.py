@@ -191,6 +191,7 @@ def _gate(gate: Mapping[str, Any]) -> Gate:
         on_fail=OnFail(gate.get("on_fail", "block")),
         satisfied_by=gate.get("satisfied_by"),
         excused_by=gate.get("excused_by"),
+        require_ci=gate.get("require_ci", False),
         max_age_hours=gate.get("max_age_hours"),
         on_inconclusive=OnInconclusive(gate.get("on_inconclusive", "block")),
         compare=_compare(gate["compare"]) if "compare" in gate else None,

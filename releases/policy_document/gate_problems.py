@@ -46,6 +46,8 @@ def gate_problems(
 
 
 def _evidence(path: str, gate: Gate, known: Collection[str] | None) -> Iterator[PolicyProblem]:
+    if gate.require_ci and not gate.reads_reports:
+        yield PolicyProblem(f"{path}.require_ci", "This gate reads no evidence. Remove require_ci.")
     if gate.evidence is None:
         if gate.max_age_hours is not None:
             yield PolicyProblem(

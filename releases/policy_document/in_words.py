@@ -41,7 +41,8 @@ _ORDER: Final = (
     "schema", "description", "gates", "requires", "approvals", "standard", "emergency", "rollback",
     "separation_of_duties", "approval_ttl_hours", "request_ttl_hours", "review_within_hours",
     "missed_start_hours", "newer_supersedes", "risk_tiers", "touches", "max_artifacts", "largest_jump",
-    "name", "title", "applies_to", "kinds", "artifacts", "evidence", "excused_by", "expression", "compare",
+    "name", "title", "applies_to", "kinds", "artifacts", "evidence", "require_ci",
+    "excused_by", "expression", "compare",
     "reproducibility", "fairness", "metrics", "no_champion", "metric", "slice", "greater_is_better",
     "threshold", "min_absolute_change", "min_relative_change", "checks", "dataset_strength", "preset",
     "min_ratio", "max_difference", "min_n", "attributes", "small_slices",
@@ -219,6 +220,8 @@ def sections_of(policy: Policy) -> list[Section]:
 def _gate(gate: Gate) -> Section:
     about = _about(gate.applies_to)
     sentences = [f"For {about} of the release.", *_reads(gate), *_asks(gate)]
+    if gate.require_ci:
+        sentences.append("Requires evidence from CI: a manually uploaded report blocks.")
     if gate.on_fail == OnFail.WARN:
         sentences.append("A definite no only warns.")
     remedy = gate.satisfied_by or _remedy(gate)

@@ -18,7 +18,7 @@ class SignatureMissing(AboutRequest):
     name = "signature_missing"
     title = "A signature is missing"
     position = 10
-    events = (ReleaseEvent.AWAITING_APPROVAL,)
+    events = (ReleaseEvent.AWAITING_APPROVAL, ReleaseEvent.APPROVERS_ADDED)
     verb = "signaturemissing"
     action = "Read it and decide"
 
