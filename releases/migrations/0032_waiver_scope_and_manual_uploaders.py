@@ -5,7 +5,7 @@ from django.db import migrations, models
 class Migration(migrations.Migration):
 
     dependencies = [
-        ('releases', '0030_pipeline_runs'),
+        ('releases', '0031_report_identity_and_import_uid'),
     ]
 
     operations = [
