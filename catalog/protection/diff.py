@@ -10,9 +10,12 @@ Path = tuple[str, ...]
 def build_diff(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[dict[str, str | None]]:
     """Return ``{field, before, after}`` for every value in either state; None means absent."""
     old, new = dict(_flatten(before, ())), dict(_flatten(after, ()))
+    # An emptied list shows as its removed items, not also as an added "[]".
+    parents = {path[:length] for path in old | new for length in range(len(path))}
     return [
         {"field": " / ".join(path), "before": old.get(path), "after": new.get(path)}
         for path in old | new
+        if path not in parents or old.get(path, new.get(path)) not in {"[]", "{}"}
     ]
 
 

@@ -9,6 +9,8 @@ class How(StrEnum):
     """How a part is."""
 
     GOOD = "good"
+    NOTICE = "notice"
+    """Working, but an administrator should review it. Does not trigger alerts."""
     BAD = "bad"
     UNKNOWN = "unknown"
     """Nobody could tell."""

@@ -20,7 +20,7 @@ from portal.system.registry import known_groups
 
 log = structlog.get_logger(__name__)
 
-_TROUBLE: Final = {How.GOOD: 0, How.UNKNOWN: 1, How.BAD: 2}
+_TROUBLE: Final = {How.GOOD: 0, How.NOTICE: 0, How.UNKNOWN: 1, How.BAD: 2}
 
 
 @dataclass(frozen=True)
@@ -41,8 +41,8 @@ class SystemPage(Page):
         if not administers(self.caller):
             raise Http404
         seen = [_look_at(group) for group in known_groups()]
-        seen.sort(key=lambda each: all(part.how == How.GOOD for part in each.parts))
-        troubles = sum(part.how != How.GOOD for each in seen for part in each.parts)
+        seen.sort(key=lambda each: not any(_TROUBLE[part.how] for part in each.parts))
+        troubles = sum(_TROUBLE[part.how] > 0 for each in seen for part in each.parts)
         return {"seen": seen, "troubles": troubles}
 
 

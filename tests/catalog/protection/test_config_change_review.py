@@ -8,6 +8,7 @@ from django.test import Client
 from django.utils import timezone
 from rest_framework.test import APIClient
 
+from assurance.reconciliation import reconcile
 from audit.models import Event
 from catalog import erasure
 from catalog.actions.add_team_member import add_team_member
@@ -24,8 +25,9 @@ from catalog.protection.errors import ConfigChangeOutdated
 from deployments.actions.set_target import set_target
 from releases.actions.activate_policy import activate_policy
 from tests import factories
-from tests.catalog.protection.helpers import proposed
+from tests.catalog.protection.helpers import approved, proposed
 from tests.catalog.protection.site import PRODUCTION
+from tests.notifications.telling import read_and_send
 from tests.support.callers import client_of
 
 
@@ -250,6 +252,23 @@ def test_pages_lead_from_switch_to_diff_to_approval(site):
     assert browser(site.sofia).post(f"{environment}protection/").status_code == 403
 
 
+def test_reviewers_are_notified_while_change_is_pending(site):
+    url = site.propose_unprotect()
+    title = "[payments] Review needed: Change the settings of production"
+    assert read_and_send() == {name: [title] for name in ("admin", "ada", "otto", "priya")}
+
+    client_of(site.ada).post(f"{url}reject/")
+    client_of(site.ada).post(f"{site.propose_unprotect()}reject/")
+    assert read_and_send() == {}
+
+
+def test_status_page_lists_unprotected_production(site):
+    admin, link = browser(site.admin), "/environments/production/settings/"
+    assert link in admin.get("/system/").text
+    site.protect()
+    assert link not in admin.get("/system/").text
+
+
 @pytest.mark.parametrize("url", ["/api/v1/config-changes/", "/config-changes/", "/"])
 def test_list_query_count_is_constant(
     site, url, django_assert_num_queries, django_assert_max_num_queries
@@ -284,3 +303,15 @@ def test_proposal_is_committed_with_idempotency_key(transactional_db, site):
     assert (first.status_code, second.status_code) == (202, 202)
     assert first.json()["config_change"] == ConfigChange.objects.get().pk
     assert Membership.objects.filter(user=site.otto).count() == 1
+
+
+def test_reconciliation_finds_protection_turned_off_in_the_database(transactional_db, site):
+    site.protect()
+    approved(
+        lambda: change_environment(site.production, protected=False, by=site.oskar), by=site.ada
+    )
+    site.protect()
+    assert [result.sentence for result in reconcile() if not result.ok] == []
+    site.project.environments.update(protected=False)
+    [failed] = [result.sentence for result in reconcile() if not result.ok]
+    assert "nothing in the tables and protected in the log" in failed
