@@ -13,6 +13,7 @@ from catalog.audit_events import CatalogEvent
 from catalog.models import (
     ApiToken,
     ArtifactVersion,
+    ConfigChange,
     Environment,
     Membership,
     Project,
@@ -49,6 +50,26 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
         "Environments",
         lambda: in_stream(Environment.objects.all(), "environment"),
         [CatalogEvent.ENVIRONMENT_CREATED],
+    ),
+    Agreement(
+        "Protected environments",
+        in_table="SELECT id::text, 'protected' FROM catalog_environment WHERE protected",
+        in_log=f"""SELECT id, 'protected' FROM (
+                SELECT DISTINCT ON (e.facts #>> '{{object,id}}') e.facts #>> '{{object,id}}' AS id, e.type
+                FROM entries e WHERE e.type IN (
+                    '{CatalogEvent.ENVIRONMENT_PROTECTED}', '{CatalogEvent.ENVIRONMENT_UNPROTECTED}')
+                ORDER BY 1, e.id DESC
+            ) AS newest WHERE type = '{CatalogEvent.ENVIRONMENT_PROTECTED}'""",
+    ),
+    Population(
+        "Configuration changes",
+        lambda: in_stream(ConfigChange.objects.all(), "config-change"),
+        [CatalogEvent.CONFIG_CHANGE_PROPOSED],
+    ),
+    Population(
+        "Applied configuration changes",
+        lambda: in_stream(ConfigChange.objects.filter(state="applied"), "config-change"),
+        [CatalogEvent.CONFIG_CHANGE_APPROVED],
     ),
     Population(
         "Accounts of people",

@@ -18,6 +18,8 @@ PLACES: Final = {
     "portal:check": "ci-authors",
     "portal:set-up": "ci-authors",
     "catalog:project-service": "ci-authors",
+    "catalog:config-change": "protected-environments",
+    "catalog:environment-settings": "protected-environments",
     "catalog:service": "ci-authors",
     "catalog:new-service": "ci-authors",
     "ci-identity:": "ci-authors",
