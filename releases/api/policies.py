@@ -225,14 +225,24 @@ class EnvironmentPolicyView(Endpoint):
         """Needs ``activate_policy`` there. Open change requests are evaluated against it."""
         environment = self.environment(slug, name)
         wanted = self.body(WantedPolicySerializer)
-        versions = PolicyVersion.objects.filter(policy__name=wanted["policy"])
-        version = versions.filter(number=wanted["version"]).select_related("policy").first()
-        if version is None:
-            field = "version" if versions.exists() else "policy"
-            raise InvalidInput.of(field, f"There is no {field} {wanted[field]!r:.80}.")
+        version = find_version(wanted["policy"], wanted["version"])
         return Response(
             ActivationSerializer(activate_policy(environment, version, by=self.caller)).data
         )
+
+
+def find_version(policy: str, number: int) -> PolicyVersion:
+    """Return the version that a request body names.
+
+    Raises:
+        InvalidInput: the policy or the version does not exist.
+    """
+    versions = PolicyVersion.objects.filter(policy__name=policy)
+    version = versions.filter(number=number).select_related("policy").first()
+    if version is None:
+        field, value = ("version", number) if versions.exists() else ("policy", policy)
+        raise InvalidInput.of(field, f"There is no {field} {value!r:.80}.")
+    return version
 
 
 def _policy(name: str) -> Policy:

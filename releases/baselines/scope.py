@@ -38,6 +38,11 @@ class BaselineVisibility:
             return rows
         return rows.filter(Q(project_ids=[]) | Q(project_ids__overlap=list(self.slugs)))
 
+    def annotate(self, baseline: BaselinePolicy) -> BaselinePolicy:
+        """Return the baseline with the attribute `visible_projects`, for serializers and templates."""
+        baseline.visible_projects = self.projects(baseline)  # type: ignore[attr-defined]  # annotation
+        return baseline
+
     def projects(self, baseline: BaselinePolicy) -> ProjectScope:
         """Return the visible projects of the baseline and the number of hidden ones."""
         slugs = sorted(self.slugs[pk] for pk in baseline.project_ids if pk in self.slugs)

@@ -3,7 +3,9 @@
 from collections.abc import Iterable
 from typing import NamedTuple, Self
 
-from catalog.models.project import Environment, EnvironmentQuerySet
+from django.template.defaultfilters import pluralize
+
+from catalog.models.project import Environment, EnvironmentQuerySet, RiskTier, Tier
 
 
 class Selector(NamedTuple):
@@ -33,6 +35,14 @@ class Selector(NamedTuple):
             not ours or (theirs and theirs <= ours)
             for ours, theirs in zip(self, other, strict=True)
         )
+
+    def describe(self) -> str:
+        """Return the scope in words, without naming projects."""
+        tiers = " and ".join(tier for tier in Tier.values if tier in self.tiers) or "all"
+        count = len(self.project_ids)
+        projects = f"{count} selected project{pluralize(count)}" if count else "all projects"
+        risks = " or ".join(risk for risk in RiskTier.values if risk in self.risk_tiers)
+        return f"{tiers} environments in {projects}" + (f" with {risks} risk" if risks else "")
 
     def environments(self) -> EnvironmentQuerySet:
         """Return the selected environments, including retired ones."""

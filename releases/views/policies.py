@@ -27,6 +27,7 @@ from catalog.views.paging import slice_of
 from catalog.views.projects import EnvironmentPart
 from releases.actions.activate_policy import activate_policy
 from releases.actions.publish_policy import publish_policy
+from releases.baselines.scope import BaselineVisibility
 from releases.forms.policies import (
     ActivateForm,
     ChoosePolicyForm,
@@ -69,9 +70,12 @@ class PoliciesPage(Page):
             key="name",
         )
         places = self._places(policies.rows)
+        baselines = {row.policy_id: row for row in BaselineVisibility(self.caller).baselines()}
         return {
             "policies": policies,
-            "rows": [(policy, places[policy.pk]) for policy in policies.rows],
+            "rows": [
+                (policy, places[policy.pk], baselines.get(policy.pk)) for policy in policies.rows
+            ],
             "may_edit": allowed_portal(self.caller, PortalPermission.EDIT_POLICIES),
         }
 
@@ -138,6 +142,10 @@ class PolicyPage(Page):
                 size=VERSIONS_BESIDE,
             ),
             "in_force": in_force[:MOST_PLACES],
+            "baseline": BaselineVisibility(self.caller)
+            .baselines()
+            .filter(policy=self.policy)
+            .first(),
             "may_edit": self.may_edit(),
             "activate_form": self.activate_form()
             if published and self.offered().exists()

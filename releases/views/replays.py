@@ -48,11 +48,11 @@ class ReplayPage(PolicyVersionPage):
                 (each.rule.title or each.rule.name, who_signs(each.rule), each)
                 for each in (found.rules.values() if found else ())
             ],
-            "parts": _parts(found) if found else [],
+            "parts": outcome_lists(found) if found else [],
         }
 
 
-def _parts(found: Any) -> list[dict[str, Any]]:
+def outcome_lists(found: Any) -> list[dict[str, Any]]:
     """Return the lists of requests with which it would have gone otherwise."""
     sentence = (
         ("bad", "Blocked", "Went through their gates, and would not have.", found.blocked),

@@ -1,15 +1,22 @@
+from django.contrib.auth.models import Permission
+
+from catalog.models import User
+from releases.actions.activate_baseline import activate_baseline
 from releases.actions.approve import approve
 from releases.actions.reevaluate import reevaluate
-from releases.models import BaselinePolicy
 
 RISK = {"name": "risk", "roles": ["risk"], "required": 1}
 
 
 def add_baseline(scene, name="org", *, scope=None, **document):
     version = scene.policy(name, **{"gates": [], "approvals": [], **document})
-    return BaselinePolicy.objects.create(
-        policy=version.policy, policy_version=version, activated_by=scene.admin, **(scope or {})
-    )
+    return activate_baseline(version, **(scope or {}), by=scene.admin)
+
+
+def make_editor(username):
+    user, _ = User.objects.get_or_create(username=username)
+    user.user_permissions.add(Permission.objects.get(codename="edit_policies"))
+    return user
 
 
 def refreshed(scene, request):

@@ -1,0 +1,96 @@
+"""Activate a policy version as a baseline, or change the policy's active baseline."""
+
+from collections.abc import Collection, Sequence
+
+from django.db.models import Q
+from django.utils import timezone
+
+from audit.record import record
+from catalog.models import Project, User
+from catalog.permissions import PortalPermission, require_portal
+from catalog.protection.review import require_second_person, reviewed_action
+from catalog.protection.switch import apply_required_protection
+from releases.audit_events import ReleaseEvent
+from releases.baselines.proposal import build_proposal, describe_state
+from releases.errors import PolicyRefused
+from releases.marking import mark_for_evaluation
+from releases.models import BaselinePolicy, Policy, PolicyVersion
+from releases.protection.policy_strength import is_at_least_as_strict
+
+
+@reviewed_action
+def activate_baseline(
+    policy_version: PolicyVersion,
+    *,
+    tiers: Collection[str] | None = None,
+    risk_tiers: Collection[str] | None = None,
+    projects: Sequence[Project] | None = None,
+    require_protection: bool | None = None,
+    by: User,
+) -> BaselinePolicy:
+    """Apply the version to every environment in scope, and re-evaluate their open change requests.
+
+    A policy has at most one active baseline. None keeps its current value; an empty list selects everything.
+
+    Raises:
+        NotPermitted: ``by`` may not edit policies.
+        InvalidInput: the scope is invalid.
+        PolicyRefused: the version is a draft or cannot be a baseline.
+        ApprovalRequired: the change could weaken the active baseline and now awaits a second person.
+    """
+    Policy.objects.select_for_update(no_key=True).get(pk=policy_version.policy_id)
+    require_portal(PortalPermission.EDIT_POLICIES, by)
+    if policy_version.state != PolicyVersion.State.PUBLISHED:
+        raise PolicyRefused.of("version", f"{policy_version} is a draft. Publish it first.")
+    proposal = build_proposal(
+        policy_version,
+        tiers=tiers,
+        risk_tiers=risk_tiers,
+        projects=projects,
+        require_protection=require_protection,
+        by=by,
+    )
+    current, baseline = proposal.current, proposal.proposed
+    affected = baseline.selector.environments()
+    if current is not None:
+        if describe_state(current) == describe_state(baseline):
+            return current
+        _review_if_weaker(current, baseline)
+        BaselinePolicy.objects.filter(pk=current.pk).update(ended_at=timezone.now())
+        affected |= current.selector.environments()
+    baseline.save(force_insert=True)
+    if baseline.require_protection:
+        apply_required_protection(baseline.selector.environments().filter(protected=False), by=by)
+    mark_for_evaluation(Q(environment__in=affected))
+    record(
+        ReleaseEvent.BASELINE_ACTIVATED,
+        subject=policy_version,
+        by=by,
+        policy=str(policy_version),
+        digest=policy_version.digest,
+        before=str(current) if current else None,
+        scope=baseline.selector.describe(),
+        tiers=baseline.tiers,
+        risk_tiers=baseline.risk_tiers,
+        project_ids=baseline.project_ids,
+        require_protection=baseline.require_protection,
+    )
+    return baseline
+
+
+def _review_if_weaker(current: BaselinePolicy, new: BaselinePolicy) -> None:
+    keeps_rules = is_at_least_as_strict(
+        new.policy_version.document, current.policy_version.document
+    ) and (new.require_protection or not current.require_protection)
+    if keeps_rules and new.selector.includes(current.selector):
+        return
+    weakened = current.selector.environments().in_use()
+    if keeps_rules:
+        weakened = weakened.exclude(pk__in=new.selector.environments())
+    require_second_person(
+        summary=f"Change the baseline policy {current.policy_version.policy.name}",
+        before=describe_state(current),
+        after=describe_state(new),
+        permission=PortalPermission.EDIT_POLICIES,
+        environments=weakened,
+    )

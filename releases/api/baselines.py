@@ -1,0 +1,201 @@
+"""Baseline policies."""
+
+from typing import Any, Final
+
+from rest_framework import serializers
+from rest_framework.request import Request
+from rest_framework.response import Response
+
+from catalog.api.describe import call
+from catalog.api.endpoint import Endpoint, one
+from catalog.api.strict import Choice, StrictSerializer, Text, Whole
+from catalog.errors import InvalidInput
+from catalog.models import Project, User
+from catalog.models import TokenScope as Scope
+from catalog.models.project import RiskTier, Tier
+from catalog.permissions import PortalPermission, require_portal
+from releases.actions.activate_baseline import activate_baseline
+from releases.actions.remove_baseline import remove_baseline
+from releases.api.policies import find_version
+from releases.baselines.proposal import build_proposal
+from releases.baselines.replay import replay_baseline
+from releases.baselines.scope import BaselineVisibility
+from releases.models import BaselinePolicy
+
+MAX_PROJECTS: Final = 1000
+_SCOPE_HELP: Final = "An empty list selects all. If omitted, an active baseline keeps its value."
+
+
+class BaselineSerializer(serializers.Serializer[Any]):
+    """An active baseline. It applies to environments that match all three lists; empty means all."""
+
+    id = serializers.IntegerField(help_text="Changes with every activation.")
+    policy = serializers.CharField(source="policy_version.policy.name")
+    version = serializers.IntegerField(source="policy_version.number")
+    digest = serializers.CharField(source="policy_version.digest")
+    tiers = serializers.ListField(child=serializers.CharField())
+    risk_tiers = serializers.ListField(child=serializers.CharField())
+    projects = serializers.ListField(child=serializers.CharField(), source="visible_projects.slugs")
+    hidden_projects = serializers.IntegerField(
+        source="visible_projects.hidden",
+        help_text="How many more projects it names that you cannot see.",
+    )
+    require_protection = serializers.BooleanField()
+    activated_by = serializers.CharField(source="activated_by.username")
+    activated_at = serializers.DateTimeField()
+
+
+class BaselineSettingsSerializer(StrictSerializer):
+    """A version of the policy and the environments it applies to."""
+
+    version = Whole(max_value=2**31 - 1)
+    tiers = serializers.ListField(child=Choice(Tier.choices), required=False, help_text=_SCOPE_HELP)
+    risk_tiers = serializers.ListField(
+        child=Choice(RiskTier.choices), required=False, help_text=_SCOPE_HELP
+    )
+    projects = serializers.ListField(
+        child=Text(max_length=63),
+        max_length=MAX_PROJECTS,
+        required=False,
+        help_text=f"Project slugs. {_SCOPE_HELP}",
+    )
+    require_protection = serializers.BooleanField(
+        required=False, help_text="Protect every environment in scope."
+    )
+
+
+class NewBaselineSerializer(BaselineSettingsSerializer):
+    """A baseline to activate."""
+
+    policy = Text(max_length=63)
+
+
+class ReplayedRequestSerializer(serializers.Serializer[Any]):
+    """A past change request whose outcome would have been different or cannot be determined."""
+
+    change_request = serializers.IntegerField(source="number")
+    release = serializers.CharField()
+    reason = serializers.CharField(source="why")
+
+
+class ReplayedEnvironmentSerializer(serializers.Serializer[Any]):
+    """The replay of one environment."""
+
+    project = serializers.CharField(source="environment.project.slug")
+    environment = serializers.CharField(source="environment.name")
+    change_requests = serializers.IntegerField(source="replay.total")
+    blocked = ReplayedRequestSerializer(many=True, source="replay.blocked")
+    unblocked = ReplayedRequestSerializer(many=True, source="replay.freed")
+    too_few_approvers = ReplayedRequestSerializer(many=True, source="replay.unsignable")
+    undetermined = ReplayedRequestSerializer(many=True, source="replay.open")
+
+
+class BaselineReplaySerializer(serializers.Serializer[Any]):
+    """What a baseline would have done to the change requests of the last 90 days."""
+
+    in_scope = serializers.IntegerField(help_text="Environments in scope that you can see.")
+    hidden = serializers.IntegerField(help_text="Environments in scope that you cannot see.")
+    skipped = serializers.IntegerField(help_text="Environments left out because of the size limit.")
+    results = ReplayedEnvironmentSerializer(many=True)
+
+
+class BaselinesView(Endpoint):
+    """``baseline-policies/``."""
+
+    queryset = BaselinePolicy.objects.none()
+
+    @call(
+        "policies",
+        "List the active baseline policies",
+        name="baseline_policies_list",
+        answer=BaselineSerializer(many=True),
+    )
+    def get(self, request: Request) -> Response:
+        """Projects that you cannot see are counted, not named."""
+        visibility = BaselineVisibility(self.caller)
+        rows = self.paginate_queryset(visibility.baselines()) or []
+        return self.get_paginated_response(
+            BaselineSerializer([visibility.annotate(row) for row in rows], many=True).data
+        )
+
+    @call(
+        "policies",
+        "Activate a baseline policy, or roll out a new version of one",
+        name="baseline_policies_activate",
+        body=NewBaselineSerializer,
+        answer=BaselineSerializer,
+        status=201,
+        scope=Scope.ADMIN,
+    )
+    def post(self, request: Request) -> Response:
+        """Requires ``edit_policies``. Replaces the policy's active baseline, if it has one."""
+        require_portal(PortalPermission.EDIT_POLICIES, self.caller)
+        params = _resolve_projects(self.body(NewBaselineSerializer), self.caller)
+        version = find_version(params.pop("policy"), params.pop("version"))
+        baseline = activate_baseline(version, **params, by=self.caller)
+        visible = BaselineVisibility(self.caller).annotate(baseline)
+        return Response(BaselineSerializer(visible).data, status=201)
+
+
+class BaselineView(Endpoint):
+    """``baseline-policies/{name}/``, by the name of the policy."""
+
+    @call(
+        "policies",
+        "Read a baseline policy",
+        name="baseline_policies_read",
+        answer=BaselineSerializer,
+    )
+    def get(self, request: Request, name: str) -> Response:
+        """Returns 404 if the policy is not an active baseline."""
+        return Response(BaselineSerializer(self._baseline(name)).data)
+
+    @call(
+        "policies",
+        "Remove a baseline policy",
+        name="baseline_policies_remove",
+        status=202,
+        scope=Scope.ADMIN,
+    )
+    def delete(self, request: Request, name: str) -> Response:
+        """Requires ``edit_policies`` and always needs approval from a second person."""
+        remove_baseline(self._baseline(name).policy, by=self.caller)
+        return Response(status=204)
+
+    def _baseline(self, name: str) -> BaselinePolicy:
+        visibility = BaselineVisibility(self.caller)
+        rows = visibility.baselines().filter(policy__name=name)
+        return visibility.annotate(one(rows, f"no baseline policy {name}"))
+
+
+class BaselineReplayView(Endpoint):
+    """``baseline-policies/{name}/replay/``."""
+
+    @call(
+        "policies",
+        "Replay past change requests against a proposed baseline",
+        name="baseline_policies_replay",
+        body=BaselineSettingsSerializer,
+        answer=BaselineReplaySerializer,
+        scope=Scope.ADMIN,
+    )
+    def post(self, request: Request, name: str) -> Response:
+        """Requires ``edit_policies``. Accepts drafts and changes nothing."""
+        require_portal(PortalPermission.EDIT_POLICIES, self.caller)
+        params = _resolve_projects(self.body(BaselineSettingsSerializer), self.caller)
+        proposal = build_proposal(
+            find_version(name, params.pop("version")), **params, by=self.caller
+        )
+        report = replay_baseline(proposal.proposed, by=self.caller)
+        return Response(BaselineReplaySerializer(report).data)
+
+
+def _resolve_projects(params: dict[str, Any], user: User) -> dict[str, Any]:
+    if "projects" not in params:
+        return params
+    projects = list(Project.objects.visible_to(user).filter(slug__in=params["projects"]))
+    if missing := set(params["projects"]) - {project.slug for project in projects}:
+        raise InvalidInput.of(
+            "projects", f"The project {min(missing)!r} does not exist, or you cannot see it."
+        )
+    return params | {"projects": projects}
