@@ -1,18 +1,34 @@
-"""Which baselines apply to an environment, and which of them a user may see."""
+"""Which baselines apply to an environment, and what a user may see of them or waive."""
 
 from typing import NamedTuple
 
 from django.db.models import Q
 
+from catalog.errors import NotPermitted
 from catalog.models import Environment, Project, User
 from catalog.permissions import PortalPermission, allowed_portal
 from releases.models import BaselinePolicy
 from releases.models.baseline import BaselinePolicyQuerySet
+from releases.policy_document import is_baseline_name
 
 
 def baselines_for(environment: Environment) -> list[BaselinePolicy]:
     """Return the active baselines that apply, reading tier and risk tier from the instance."""
     return [row for row in BaselinePolicy.objects.active() if row.applies_to(environment)]
+
+
+def require_permission_over_gate(gate: str, user: User) -> None:
+    """Keep project roles alone from waiving a baseline's gate.
+
+    Raises:
+        NotPermitted: the gate belongs to a baseline and the user may not edit policies.
+    """
+    if is_baseline_name(gate) and not allowed_portal(user, PortalPermission.EDIT_POLICIES):
+        raise NotPermitted(
+            f"The gate {gate} belongs to a baseline policy. Waiving it requires the portal permission "
+            "edit_policies in addition to waive_gate. Fix the cause, or ask a person who has both.",
+            extra={"permission": "edit_policies"},
+        )
 
 
 class ProjectScope(NamedTuple):

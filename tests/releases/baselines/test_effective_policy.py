@@ -5,16 +5,16 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
-from catalog.errors import InvalidInput
+from catalog.errors import InvalidInput, NotPermitted
 from catalog.models import Environment, the_portal
 from deployments.models import Deployment
 from deployments.still_passing import closed_gates
 from releases import progress
-from releases.actions.waive import waivable, waive
+from releases.actions.waive import waive
 from releases.baselines.effective import effective_policy, evaluated_policy
 from releases.checking import would_go
 from releases.errors import NotAnApprover
-from releases.models import BaselinePolicy, Waiver
+from releases.models import BaselinePolicy
 from releases.policy_document import Policy
 from releases.replaying import replay
 from tests.releases.baselines.helpers import (
@@ -22,6 +22,7 @@ from tests.releases.baselines.helpers import (
     add_baseline,
     approve_as,
     gates_of,
+    make_editor,
     refreshed,
     rules_of,
 )
@@ -168,18 +169,19 @@ def test_standard_change_of_the_baseline_keeps_the_project_rules(scene, live):
     assert (request.state, request.statement.document["standard"]["result"]) == ("queued", True)
 
 
-def test_baseline_gate_cannot_be_waived(scene):
+def test_waiving_a_baseline_gate_needs_permission_over_policies(scene):
     scene.in_force(gates=[COVERAGE])
     add_baseline(scene, gates=[COVERAGE])
     request = scene.request()
-    assert list(waivable(request)) == ["coverage"]
     arguments = {"reason": "accepted", "expires_at": in_an_hour(), "by": scene.sofia}
-    with pytest.raises(InvalidInput, match="baseline"):
+    with pytest.raises(NotPermitted, match="baseline"):
         waive(request.number, gate="org/coverage", **arguments)
     waive(request.number, gate="coverage", **arguments)
     assert refreshed(scene, request).state == "blocked"
-    Waiver.objects.update(gate="org/coverage")
-    assert gates_of(refreshed(scene, request))["org/coverage"] == "inconclusive"
+    with pytest.raises(NotPermitted):
+        waive(request.number, gate="org/coverage", **arguments | {"by": make_editor("erin")})
+    waive(request.number, gate="org/coverage", **arguments | {"by": make_editor("rashid")})
+    assert gates_of(refreshed(scene, request))["org/coverage"] == "waived"
 
 
 def test_shortest_time_limits_apply(scene):
