@@ -5,6 +5,7 @@ from django.urls import URLPattern, URLResolver, path, register_converter
 from releases.views import (
     artifacts,
     bars,
+    baselines,
     calendar,
     cards,
     change_requests,
@@ -107,6 +108,13 @@ of_policies: list[URLPattern | URLResolver] = [
         f"{PROJECT}environments/<slug:name>/policy/",
         policies.ChoosePolicy.as_view(),
         name="choose-policy",
+    ),
+    path("baseline-policies/", baselines.BaselinesPage.as_view(), name="baselines"),
+    path("baseline-policies/-/edit/", baselines.EditBaseline.as_view(), name="baseline-edit"),
+    path(
+        "baseline-policies/<slug:name>/remove/",
+        baselines.RemoveBaseline.as_view(),
+        name="baseline-remove",
     ),
     path("policies/", policies.PoliciesPage.as_view(), name="policies"),
     path("policies/-/new/", policy_editor.NewPolicyPage.as_view(), name="new-policy"),

@@ -18,7 +18,6 @@ from releases.findings import KNOWN_AUTHORS, GateFinding
 from releases.gates.violations import Violations, find_uncovered
 from releases.models import ChangeRequest, Waiver
 from releases.outcomes import GateVerdict
-from releases.policy_document import is_baseline_name
 
 PastFindings: TypeAlias = Callable[[datetime], Sequence[GateFinding]]
 
@@ -26,11 +25,6 @@ _MAX_NAMED: Final = 5
 
 NEVER_WAIVED: Final = frozenset({KNOWN_AUTHORS})
 """Without it nobody could be kept from signing their own change; a policy may allow unknown authors."""
-
-
-def can_be_waived(gate: str) -> bool:
-    """Return whether a waiver can cover the gate. Projects cannot waive a baseline's gates."""
-    return gate not in NEVER_WAIVED and not is_baseline_name(gate)
 
 
 def with_waivers(
@@ -84,7 +78,7 @@ def _waived(finding: GateFinding, waivers: Sequence[Waiver], past: PastFindings)
         for waiver in waivers
         if waiver.gate == finding.gate and waiver.artifact_version_id in {None, version}
     }
-    if not uncovered or not can_be_waived(finding.gate):
+    if not uncovered or finding.gate in NEVER_WAIVED:
         return finding
     waiver = min(uncovered, key=lambda candidate: len(uncovered[candidate]))
     if names := uncovered[waiver]:

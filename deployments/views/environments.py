@@ -29,6 +29,7 @@ from releases.actions.lock_environment import lock_environment
 from releases.actions.unlock_environment import unlock_environment
 from releases.actions.unpin import unpin
 from releases.bars import is_barred
+from releases.baselines.scope import baselines_for
 from releases.calendar.environment_calendar import calendar_of
 from releases.forms.calendar import LockForm
 from releases.history import Timeline
@@ -89,6 +90,7 @@ class EnvironmentPage(EnvironmentPart):
             **self._held_by(may_lock=may_deploy),
             "policy": policy,
             "past": [self._attempt(each, targets) for each in past],
+            "baselines": baselines_for(environment),
             "waiting": [row_of(each, ask=held_up_by(each), with_risk=False) for each in waiting],
             "may_submit": may_submit,
             "may_audit": self.permissions.may(Permission.VIEW_AUDIT),

@@ -35,6 +35,7 @@ PLACES: Final = {
     "releases:new-window": "calendar#let-changes-begin-at-certain-times-only-change-windows",
     "releases:waiver": "approvers#why-it-is-blocked",
     "releases:signers": "evidence#signed-reports",
+    "releases:baseline": "baseline-policies",
     "releases:policies": "policies",
     "releases:policy": "policies",
     "releases:edit-policy": "policies",

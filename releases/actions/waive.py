@@ -13,6 +13,7 @@ from catalog.models import User
 from catalog.permissions import Permission, require
 from catalog.validation import check_reason, check_text
 from releases.audit_events import ReleaseEvent
+from releases.baselines.scope import require_permission_over_gate
 from releases.errors import SelfApproval
 from releases.evaluation import Evaluation, evaluate
 from releases.findings import GateFinding
@@ -23,7 +24,7 @@ from releases.outcomes import GateVerdict
 from releases.settling import settle
 from releases.signing import refuse_stale
 from releases.states import CHECKED_AGAIN
-from releases.waiving import NEVER_WAIVED, build_scope, can_be_waived
+from releases.waiving import NEVER_WAIVED, build_scope
 
 LONGEST: Final = timedelta(days=366)
 LONGEST_TEXT: Final = 2000
@@ -51,7 +52,7 @@ def waive(
         statement_digest: the statement that the user reviewed, if the client sends it.
 
     Raises:
-        NotPermitted: without ``waive_gate`` in the environment.
+        NotPermitted: without ``waive_gate`` in the environment, or ``edit_policies`` for a baseline's gate.
         SelfApproval: the user is involved in the change.
         StaleStatement: the request changed since ``statement_digest``.
         InvalidInput: no such gate holds it up, there is no reason, or no end within a year.
@@ -69,6 +70,7 @@ def waive(
     evaluation = evaluate(change_request, at=now)
     findings = _held_up_by(evaluation, gate, artifact_version)
     finding = findings[0]
+    require_permission_over_gate(gate, by)
     _refuse_own(evaluation, findings, by)
     if statement_digest:
         refuse_stale(change_request, statement_digest, evaluation)
@@ -118,7 +120,7 @@ def waivable(change_request: ChangeRequest) -> dict[str, str]:
     says: dict[str, str] = {}
     for each in change_request.gate_results.all():
         blocks = not GateVerdict(each.outcome).lets_through or each.outcome == GateVerdict.WAIVED
-        if blocks and can_be_waived(each.name):
+        if blocks and each.name not in NEVER_WAIVED:
             says[each.name] = f"{says.get(each.name, '')} {each.detail}".strip()
     return says
 
@@ -139,12 +141,6 @@ def _held_up_by(evaluation: Evaluation, gate: str, version: int | None) -> list[
     if not found:
         names = ", ".join(dict.fromkeys(each.gate for each in blocking)) or "none"
         raise InvalidInput.of("gate", f"No gate {gate!r:.80} holds this up. These do: {names}.")
-    if not can_be_waived(gate):
-        raise InvalidInput.of(
-            "gate",
-            f"The gate {gate} belongs to a baseline policy and cannot be waived. Fix the cause, or ask a "
-            "policy administrator to change the baseline.",
-        )
     if version is None:
         return found
     for each in found:

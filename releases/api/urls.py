@@ -9,6 +9,7 @@ from releases.api.bars import (
     BarView,
     LiftBarView,
 )
+from releases.api.baselines import BaselineReplayView, BaselinesView, BaselineView
 from releases.api.calendar import CalendarFileView, CalendarView
 from releases.api.cards import (
     CardCycloneDXView,
@@ -116,6 +117,9 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("waivers/", WaiversView.as_view()),
     path("waivers/<int:pk>/", WaiverView.as_view()),
     path("waivers/<int:pk>/end/", EndWaiverView.as_view()),
+    path("baseline-policies/", BaselinesView.as_view()),
+    path("baseline-policies/<slug:name>/", BaselineView.as_view()),
+    path("baseline-policies/<slug:name>/replay/", BaselineReplayView.as_view()),
     path("policies/", PoliciesView.as_view()),
     path(POLICY, PolicyView.as_view()),
     path(f"{POLICY}versions/", PolicyVersionsView.as_view()),

@@ -310,6 +310,7 @@ api/v1/people/<api_name:username>/identities/
 api/v1/people/<api_name:username>/identities/<int:pk>/
 api/v1/people/<api_name:username>/portal-permissions/
 api/v1/people/<api_name:username>/reactivate/
+api/v1/baseline-policies/<slug:name>/replay/
 api/v1/policies/<slug:name>/versions/<int:number>/publish/
 api/v1/privacy/erasures/
 api/v1/privacy/erasures/<int:pk>/
@@ -376,6 +377,8 @@ people/<username:username>/portal-permissions/
 people/<username:username>/reactivate/
 evidence-kinds/-/new/
 evidence-kinds/<slug:name>/
+baseline-policies/-/edit/
+baseline-policies/<slug:name>/remove/
 policies/-/new/
 policies/<slug:name>/edit/
 policies/<slug:name>/versions/<int:number>/activate/
@@ -425,6 +428,8 @@ api/v1/me/tokens/
 api/v1/model-cards/
 api/v1/people/
 api/v1/people/<api_name:username>/
+api/v1/baseline-policies/
+api/v1/baseline-policies/<slug:name>/
 api/v1/policies/
 api/v1/policies/<slug:name>/
 api/v1/policies/<slug:name>/versions/
@@ -469,6 +474,7 @@ signals/new/<slug:kind>/
 people/-/teams/<slug:slug>/
 people/<username:username>/
 evidence-kinds/
+baseline-policies/
 policies/
 policies/<slug:name>/
 policies/<slug:name>/compare/
