@@ -4,9 +4,19 @@ from collections import defaultdict
 from dataclasses import dataclass
 from functools import cached_property
 
-from catalog.models import ArtifactKind, Environment, Membership, Project, User, UserKind
+from catalog.models import (
+    Artifact,
+    ArtifactKind,
+    ArtifactVersion,
+    Environment,
+    Membership,
+    Project,
+    User,
+    UserKind,
+)
 from catalog.project_permissions import ProjectPermissions
 from deployments.models import Target
+from releases.baselines.effective import effective_policies
 from releases.models import PolicyActivation
 from releases.policy_document import ApprovalRule, Policy
 from releases.policy_document.in_words import reports_asked
@@ -41,20 +51,36 @@ class Situation:
         }
 
     @cached_property
+    def effective(self) -> dict[int, Policy]:
+        """Each environment's policy combined with the baselines, by environment id."""
+        combined = effective_policies(self.environments)
+        return {pk: effective.policy for pk, effective in combined.items() if effective.policy}
+
+    @cached_property
     def rules(self) -> list[tuple[ApprovalRule, ...]]:
-        """The approval rules of each of them."""
-        versions = {each.policy_version for each in self.policies.values()}
-        return [Policy.from_document(each.document).approvals for each in versions]
+        """The approval rules of each environment."""
+        return [policy.approvals for policy in self.effective.values()]
 
     @property
     def first_reports(self) -> list[str]:
         """What people call the reports that the first environment wants of an image."""
-        first = self.policies.get(self.environments[0].pk) if self.environments else None
-        if first is None:
-            return []
-        return reports_asked(
-            Policy.from_document(first.policy_version.document), ArtifactKind.IMAGE
-        )
+        first = self.effective.get(self.environments[0].pk) if self.environments else None
+        return reports_asked(first, ArtifactKind.IMAGE) if first else []
+
+    @property
+    def needs_reports(self) -> bool:
+        """Whether any environment requires a report about an image."""
+        return any(reports_asked(policy, ArtifactKind.IMAGE) for policy in self.effective.values())
+
+    @cached_property
+    def has_builds(self) -> bool:
+        """Whether a pipeline has registered anything."""
+        return ArtifactVersion.objects.filter(artifact__project=self.project).exists()
+
+    @cached_property
+    def first_image(self) -> Artifact | None:
+        """The project's oldest image."""
+        return self.project.artifacts.filter(kind=ArtifactKind.IMAGE).order_by("pk").first()
 
     @cached_property
     def people(self) -> dict[str, set[int]]:

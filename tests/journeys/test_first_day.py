@@ -7,6 +7,7 @@ import pytest
 from django.test import Client
 from playwright.sync_api import expect
 
+from catalog.models import Environment
 from deployments.actions.create_cluster import create_cluster
 from releases.actions.activate_policy import activate_policy
 from releases.models import ChangeRequest
@@ -74,17 +75,18 @@ def test_a_new_team_has_a_release_that_runs_after_twelve_clicks(
         env={"PATH": "/usr/local/bin:/usr/bin:/bin", "HOME": str(tmp_path), "NO_PROXY": "*"},
         capture_output=True, text=True, check=False, timeout=100,
     )  # fmt: skip
-    assert "No workload of the target is bound to order-desk-api" in ran.stdout, ran.stderr
-    assert "JUnit" not in ran.stdout.partition("blocked")[2]
+    assert ran.returncode == 0, ran.stdout + ran.stderr
 
-    press("It runs there")
-    expect(page.get_by_text("Engineering needs 1 more")).to_be_visible()
+    expect(page.get_by_text("Engineering needs 1 more")).to_be_visible(timeout=30_000)
     assert axe_violations(page) == []
     assert len(clicks) <= MOST_CLICKS, clicks
 
+    production = Environment.objects.filter(project__slug="order-desk", name="production")
+    assert not production.get().protected
     [rule] = ChangeRequest.objects.get().rules
     signed_in(page, live_server, factories.person(rule["eligible"][0]["username"]))
     page.goto("/")
     page.get_by_role("link", name=re.compile("Review")).click()
     page.get_by_role("button", name="Approve").click()
     expect(page.locator("#cr-state")).to_contain_text("Deployed", timeout=30_000)
+    assert production.get().protected

@@ -5,14 +5,20 @@ import html
 import pytest
 from django.urls import reverse
 
+from catalog.actions.declare_artifact import declare_artifact
+from catalog.errors import NotPermitted
 from catalog.models import Project, Role, Tier
+from deployments.actions.attest import attest
 from deployments.actions.create_cluster import create_cluster
+from deployments.carry_out import carry_out
 from deployments.models import TargetTest
 from portal.set_up.steps.environments import tier_of
 from releases.actions.activate_policy import activate_policy
 from releases.actions.create_policy import create_policy
 from releases.actions.publish_policy import publish_policy
 from releases.actions.save_policy_version import save_policy_version
+from releases.actions.seal_release import seal_release
+from releases.actions.submit import submit
 from releases.models import Policy, PolicyActivation, PolicyVersion
 from releases.policy_document import validate
 from releases.policy_presets import known_presets, policy_from
@@ -75,6 +81,13 @@ def in_force(project="orders"):
     return {each.environment.name: each.policy_version for each in found}
 
 
+def after(previous, version):
+    """Return the variant of a policy that the wizard made to enforce the promotion order."""
+    variant = PolicyVersion.objects.get(policy__name=f"{version.policy.name}-after-{previous}")
+    assert variant.document == version.document | {"requires": {"verified_in": [previous]}}
+    return variant
+
+
 def put_in_force(version, *places, project="orders"):
     for each in Project.objects.get(slug=project).environments.filter(name__in=places):
         activate_policy(each, version, by=factories.admin())
@@ -110,7 +123,9 @@ def test_each_step_leads_to_the_next_until_the_pipeline_has_its_token(set_up):
 
 
 def test_what_cannot_work_is_not_called_done(set_up):
-    refused = set_up("environments", reached="manual", names="Stag ing")
+    refused = set_up(
+        "environments", reached="manual", names="Stag ing", **{"tier_Stag ing": "staging"}
+    )
     assert refused.status_code == 422 and following(refused) == "environments"
     set_up("environments", reached="manual")
     set_up("policy")
@@ -159,6 +174,7 @@ def test_every_policy_to_start_with_is_one_that_somebody_can_satisfy(db):
         ("eu-test", Tier.TESTING),
         ("dev2", Tier.DEVELOPMENT),
         ("uat", Tier.STAGING),
+        ("us-east-1", None),
     ],
 )
 def test_any_word_of_a_name_says_what_kind_of_place_it_is(name, tier):
@@ -175,7 +191,7 @@ def test_a_projects_own_administrator_chooses_among_the_published_policies(own):
     assert in_force() == {}
     places = Project.objects.get(slug="orders").environments.all()
     own("policy", **{f"in_{each.pk}": f"version:{first.pk}" for each in places})
-    assert in_force() == {"staging": first, "eu-prd": first}
+    assert in_force() == {"staging": first, "eu-prd": after("staging", first)}
 
 
 def test_a_policy_in_force_stays_where_nobody_chooses_another(own):
@@ -194,18 +210,20 @@ def test_a_new_project_is_offered_the_newest_version_of_what_others_use(own):
     put_in_force(published("basic"), "staging", "production", project="payments")
     newest = published("basic", ("look", ["developer"]))
     own("policy")
-    assert in_force() == {"staging": newest, "production": newest}
+    assert in_force() == {"staging": newest, "production": after("staging", newest)}
 
 
 def test_a_policy_for_models_is_not_what_a_new_project_is_offered_first(own):
     own("environments", reached="manual")
     about_models = {"applies_to": {"kinds": ["model"]}, "evidence": "metrics"}
     gate = {"name": "auc", "expression": "evidence.auc > 0.7", **about_models}
-    put_in_force(published("models", gates=[gate]), "staging", "production", project="payments")
+    rule = ("look", ["developer"])
+    models = published("models", rule, gates=[gate])
+    put_in_force(models, "staging", "production", project="payments")
     other = factories.staffed_project("ledger")
-    put_in_force(published("basic"), "staging", "production", project=other.slug)
+    put_in_force(published("basic", rule), "staging", "production", project=other.slug)
     own("policy")
-    assert {each.policy.name for each in in_force().values()} == {"basic"}
+    assert {each.policy.name for each in in_force().values()} == {"basic", "basic-after-staging"}
 
 
 def test_the_pipeline_brings_the_reports_that_the_first_environment_asks_for(own):
@@ -262,3 +280,86 @@ def test_images_get_their_place_in_a_target_that_was_never_tested(own):
     assert "staging (tier staging): is served on a cluster." in said(own())
     assert "It is known where the images run." in said(own("release"))
     assert all(each.target.bindings.count() == 1 for each in project.environments.all())
+
+
+def test_tier_is_asked_for_when_the_name_does_not_settle_it(set_up):
+    fields = {"reached": "manual", "names": "devices, us-east-1"}
+    asked = set_up("environments", **fields)
+    assert asked.status_code == 422
+    assert "Choose the tier of us-east-1" in said(asked)
+    assert "Choose the tier of devices" in said(asked)
+    environments = Project.objects.get(slug="orders").environments
+    assert not environments.exists()
+    set_up("environments", **fields, **{"tier_devices": "staging", "tier_us-east-1": "production"})
+    assert dict(environments.values_list("name", "tier")) == {
+        "devices": "staging",
+        "us-east-1": "production",
+    }
+
+
+def test_names_cannot_contradict_the_existing_order(set_up):
+    set_up("environments", reached="manual")
+    refused = set_up("environments", reached="manual", names="testing, staging, production")
+    assert "The promotion order is staging, production." in said(refused)
+    assert Project.objects.get(slug="orders").environments.count() == 2
+
+
+@pytest.mark.parametrize("popular", ["open", "small-team"])
+def test_policy_without_approvers_is_never_preselected_for_production(set_up, popular):
+    put_in_force(published(popular), "staging", "production", project="payments")
+    set_up("environments", reached="manual")
+    answer = set_up("policy")
+    if popular == "small-team":  # the usual preset was edited to have no approvers
+        assert (answer.status_code, in_force()) == (422, {})
+    else:
+        assert in_force()["production"].document["approvals"]
+
+
+def test_variant_of_another_project_is_not_reused_for_other_environment_names(set_up):
+    published("basic", ("look", ["developer"]))
+    variant = published("basic-after-qa", ("look", ["developer"]), requires={"verified_in": ["qa"]})
+    put_in_force(variant, "production", project="payments")
+    set_up("environments", reached="manual")
+    set_up("policy")
+    assert in_force()["production"].policy.name == "basic-after-staging"
+
+
+def test_order_is_enforced_and_the_first_deployment_protects_production(set_up):
+    for step, fields in (("environments", {"reached": "manual"}), ("policy", {}), ("people", {})):
+        set_up(step, **fields)
+    set_up("pipeline")
+    project, admin = Project.objects.get(slug="orders"), factories.admin()
+    staging, production = project.environments.order_by("position")
+    assert not production.protected
+    version = factories.version(project, "orders-api")
+    release = seal_release(project, version="1.0.0", artifact_versions=[version.pk], by=admin)
+    skipping = submit(release, production, reason="Skip staging.", by=admin)
+    assert "has not been deployed to staging" in " ".join(skipping.blocking)
+
+    first = submit(release, staging, reason="First release.", by=admin)
+    carry_out(first.number, worker="one")
+    attest(first.deployments.get().pk, result="succeeded", by=admin)
+    assert [env.protected for env in project.environments.order_by("position")] == [False, True]
+    assert set_up().context["is_done"]
+
+
+def test_production_can_be_protected_before_the_first_release(set_up):
+    set_up("environments", reached="manual")
+    assert "production is protected." in said(set_up("protection"))
+
+
+def test_invalid_workload_can_be_corrected_and_the_script_names_the_image(own):
+    create_cluster("sandbox", server="http://127.0.0.1:1", by=factories.admin())
+    own("environments")
+    assert own("pipeline", image="shop", workload="Not Valid/app").status_code >= 400
+    script = own("pipeline", system="github", workload="shop/web").context["pipeline"]
+    assert "register api.json --name shop\n" in script
+    for environment in Project.objects.get(slug="orders").environments.all():
+        binding = environment.target.bindings.get()
+        assert (binding.artifact.name, binding.container) == ("shop", "web")
+
+
+def test_declaring_an_artifact_needs_manage_project(db):
+    project = factories.staffed_project("payments")
+    with pytest.raises(NotPermitted):
+        declare_artifact(project, name="api", kind="image", by=factories.person("tom"))

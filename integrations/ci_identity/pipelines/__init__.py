@@ -81,16 +81,20 @@ def fitted_pipeline(kind: str, project: str, *, to: str, images: int) -> str:
     return re.sub(r"(request|ship) production", rf"\1 {to}", text)
 
 
-def first_pipeline(kind: str, project: str, *, to: str, with_reports: bool) -> str:
+def first_pipeline(kind: str, project: str, *, to: str, with_reports: bool, image: str = "") -> str:
     """Return the same for a job that keeps a token, and for the first day of a project: it builds one image.
 
     Args:
         to: the environment that it asks for.
-        with_reports: whether a shell sends reports as well. A pipeline always does: it has run the tests.
+        with_reports: whether any environment needs reports. A missing report file is an error.
+        image: the artifact that is bound to a workload, if there is one.
     """
     text = fitted_pipeline(kind, project, to=to, images=1)
     for found, instead in STORED[kind].changes:
         text = re.sub(found, instead, text)
-    if kind == "shell" and not with_reports:
+    if image:
+        text = text.replace(f"/{project}-api@", f"/{image}@")
+        text = text.replace("register api.json", f"register api.json --name {image}")
+    if not with_reports:
         text = text.replace(" --report 'reports/*'", "")
     return text

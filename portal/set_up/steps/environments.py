@@ -6,7 +6,6 @@ from typing import Any, Final
 from django import forms
 
 from catalog.actions.create_environment import create_environment
-from catalog.errors import InvalidInput
 from catalog.forms.belonging import belongs_to
 from catalog.models import Environment, Tier
 from deployments.actions.ask_target import ask_target
@@ -18,13 +17,15 @@ from portal.set_up.situation import Situation
 from portal.set_up.step import Progress, Step
 
 BY_HAND: Final = "manual"
+MAX_ENVIRONMENTS: Final = 50
 _TIERS: Final = {
     r"\b(pre|non)-?pro?d": Tier.STAGING,
     r"\b(prod|prd|live)": Tier.PRODUCTION,
     r"\b(test|qa)": Tier.TESTING,
     r"\bdev": Tier.DEVELOPMENT,
+    r"\b(stag|uat)": Tier.STAGING,
 }
-"""What a word in a name means, the first of these that is there; everything else is staging."""
+"""The tier that a word in a name suggests; the first match wins."""
 
 
 class EnvironmentsForm(forms.Form):
@@ -33,7 +34,7 @@ class EnvironmentsForm(forms.Form):
     names = forms.CharField(
         label="Environments",
         initial="staging, production",
-        help_text="In the order in which a release passes them.",
+        help_text="In promotion order: a release must be deployed to each before the next.",
         widget=forms.TextInput(attrs=PLAIN_TEXT),
     )
     reached = forms.ChoiceField(label="Who puts a release there")
@@ -56,6 +57,42 @@ class EnvironmentsForm(forms.Form):
         if isinstance(reached, forms.ChoiceField):
             reached.choices = [*clusters.items(), by_hand]
         belongs_to(self.fields["namespace"], "reached", clusters, is_needed=True)
+        self.existing = [environment.name for environment in here.environments]
+        new = [name for name in _split(self["names"].value() or "") if name not in self.existing]
+        for name in new[:MAX_ENVIRONMENTS]:
+            self._add_tier_field(name)
+        self.order_fields(["names", *(f"tier_{name}" for name in new)])
+
+    def _add_tier_field(self, name: str) -> None:
+        """Ask for the tier. Only an unambiguous name is enough on its own: a wrong tier escapes rules."""
+        key, suggested = f"tier_{name}", tier_of(name)
+        is_certain = suggested in (Tier.PRODUCTION, name)
+        self.fields[key] = forms.ChoiceField(
+            label=f"Tier of {name}",
+            choices=[("", "Choose a tier"), *Tier.choices],
+            initial=suggested if is_certain else "",
+            help_text=f"The name suggests {suggested}." if suggested and not is_certain else "",
+            error_messages={
+                "required": f"Choose the tier of {name}. Freezes and baseline policies depend on it."
+            },
+        )
+        if self.is_bound and is_certain and key not in self.data:
+            self.data = {**{field: self.data[field] for field in self.data}, key: suggested}
+
+    def clean_names(self) -> list[str]:
+        """Return the names, which must continue the existing promotion order."""
+        names = _split(self.cleaned_data["names"])
+        if not names:
+            raise forms.ValidationError("Name at least one environment.")
+        if len(names) > MAX_ENVIRONMENTS:
+            raise forms.ValidationError(f"Name at most {MAX_ENVIRONMENTS} environments at a time.")
+        resulting = list(dict.fromkeys([*self.existing, *names]))
+        if names != [name for name in resulting if name in names]:
+            raise forms.ValidationError(
+                f"The promotion order is {', '.join(self.existing)}. Add new environments at the end, "
+                "or change the order in an environment's settings."
+            )
+        return names
 
 
 class Environments(Step):
@@ -95,21 +132,26 @@ class Environments(Step):
     def act(self, here: Situation, fields: dict[str, Any]) -> str:
         """Create what is missing; what is reached already stays as it is."""
         there = {each.name: each for each in here.environments}
-        names = [name for each in fields["names"].split(",") if (name := each.strip())]
-        if not names:
-            raise InvalidInput.of("names", "Name at least one environment.")
-        for name in names:
+        for name in fields["names"]:
             environment = there.get(name) or create_environment(
-                here.project, name=name, tier=tier_of(name), by=here.caller
+                here.project,
+                name=name,
+                tier=fields[f"tier_{name}"],
+                protect_after_setup=True,
+                by=here.caller,
             )
             if not _is_reached(environment):
                 _reach(environment, fields, here)
         return "The environments are there, and how they are reached is being tested."
 
 
-def tier_of(name: str) -> Tier:
-    """Return what kind of place a name means."""
-    return next((tier for word, tier in _TIERS.items() if re.search(word, name)), Tier.STAGING)
+def tier_of(name: str) -> Tier | None:
+    """Return the tier that a name suggests, if any."""
+    return next((tier for word, tier in _TIERS.items() if re.search(word, name)), None)
+
+
+def _split(names: str) -> list[str]:
+    return list(dict.fromkeys(name for part in names.split(",") if (name := part.strip())))
 
 
 def _is_reached(environment: Environment) -> bool:

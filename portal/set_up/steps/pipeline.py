@@ -8,11 +8,15 @@ from django.urls import reverse
 from django.utils import timezone
 
 from catalog.actions.create_service_account import create_service_account
+from catalog.actions.declare_artifact import declare_artifact
 from catalog.actions.give_membership import give_membership
 from catalog.actions.issue_token import issue_token
-from catalog.models import Role, ServiceAccount, TokenScope
+from catalog.models import Artifact, ArtifactKind, Role, ServiceAccount, TokenScope
+from catalog.models.artifact import ARTIFACT_NAME
 from catalog.permissions import Permission
+from deployments.executors.fields import PLAIN_TEXT
 from integrations.ci_identity.pipelines import STORED, first_pipeline
+from portal.set_up.bindings import bind, binds_workloads, parse_workload, unbound, workload_field
 from portal.set_up.situation import Situation
 from portal.set_up.step import Progress, Shown, Step
 
@@ -22,11 +26,28 @@ _SCOPES: Final = (TokenScope.READ, TokenScope.ARTIFACTS, TokenScope.RELEASES, To
 
 
 class PipelineForm(forms.Form):
-    """Which CI it is."""
+    """The CI system and, the first time, the image that it builds."""
 
     system = forms.ChoiceField(
         label="Your CI", choices=[(kind, each.title) for kind, each in STORED.items()]
     )
+
+    def __init__(self, here: Situation, data: Any = None) -> None:
+        super().__init__(data)
+        has_bindings = here.first_image is not None and next(unbound(here), None) is None
+        if here.has_builds or has_bindings or not any(map(binds_workloads, here.targets)):
+            return
+        name = here.first_image.name if here.first_image else f"{here.project.slug}-api"
+        self.fields["image"] = forms.CharField(
+            label="Image name",
+            initial=name,
+            disabled=here.first_image is not None,
+            max_length=200,
+            validators=[ARTIFACT_NAME],
+            help_text="Of the first image that the pipeline builds, without registry or tag.",
+            widget=forms.TextInput(attrs=PLAIN_TEXT),
+        )
+        self.fields["workload"] = workload_field(here, name, label="Where it runs")
 
 
 class Pipeline(Step):
@@ -45,7 +66,7 @@ class Pipeline(Step):
     def standing(self, here: Situation) -> Progress:
         """Done when it has sent something."""
         machines = list(ServiceAccount.objects.filter(project=here.project).select_related("user"))
-        if here.project.artifacts.exists():
+        if here.has_builds:
             return Progress(is_done=True, says=["Something has been built."])
         if not machines:
             return Progress()
@@ -58,11 +79,12 @@ class Pipeline(Step):
         )
 
     def form(self, here: Situation, data: Any = None) -> forms.Form:
-        """Ask for the CI only."""
-        return PipelineForm(data)
+        """Ask for what the script needs."""
+        return PipelineForm(here, data)
 
     def act(self, here: Situation, fields: dict[str, Any]) -> Shown:
         """Create the machine, if there is none, and a token that is shown once."""
+        image = _bind_first_image(here, fields) if "image" in fields else here.first_image
         name = f"{here.project.slug}-ci"
         machine = ServiceAccount.objects.filter(project=here.project, user__username=name).first()
         if machine is None:
@@ -82,7 +104,13 @@ class Pipeline(Step):
         )
         first = here.environments[0].name if here.environments else "staging"
         reports = here.first_reports
-        pipeline = first_pipeline(kind, here.project.slug, to=first, with_reports=bool(reports))
+        pipeline = first_pipeline(
+            kind,
+            here.project.slug,
+            to=first,
+            with_reports=bool(reports) or (kind != "shell" and here.needs_reports),
+            image=image.name if image else "",
+        )
         return Shown(
             {
                 "token": token,
@@ -93,6 +121,18 @@ class Pipeline(Step):
                 "pipeline": pipeline.replace("gh_…", token),
             }
         )
+
+
+def _bind_first_image(here: Situation, fields: dict[str, Any]) -> Artifact:
+    """Bind the image before its first build; otherwise the first change request would be blocked."""
+    workload = parse_workload("workload", fields["workload"])
+    image = declare_artifact(
+        here.project, name=fields["image"], kind=ArtifactKind.IMAGE, by=here.caller
+    )
+    for target, artifact in list(unbound(here)):
+        if artifact == image:
+            bind(target, image, workload, by=here.caller)
+    return image
 
 
 STEP: Final = Pipeline()

@@ -1,19 +1,14 @@
 """The first release: where its images run, and the change request that puts it there."""
 
-from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from django import forms
 from django.urls import reverse
 
-from catalog.errors import InvalidInput
-from catalog.models import Artifact, ArtifactKind
-from deployments.actions.add_binding import BindingSpec, add_binding
-from deployments.executors.fields import PLAIN_TEXT
-from deployments.executors.registry import executor_of
-from deployments.models import DeploymentState, Target
+from deployments.models import DeploymentState
 from portal.change_requests.next_step import next_step
 from portal.change_requests.story import Story
+from portal.set_up.bindings import bind, parse_workload, unbound, workload_field
 from portal.set_up.situation import Situation
 from portal.set_up.step import Progress, Step
 from releases.rows import address_of
@@ -26,13 +21,7 @@ class BindingsForm(forms.Form):
     def __init__(self, here: Situation, data: Any = None) -> None:
         super().__init__(data)
         for image in sorted({image.name: image for _, image in unbound(here)}.values(), key=str):
-            self.fields[f"runs_{image.pk}"] = forms.CharField(
-                label=image.name,
-                max_length=127,
-                initial=_found(here, image) or f"{image.name}/app",
-                help_text="Deployment and container. One that is missing is created.",
-                widget=forms.TextInput(attrs=PLAIN_TEXT),
-            )
+            self.fields[f"runs_{image.pk}"] = workload_field(here, image.name, label=image.name)
 
 
 class FirstRelease(Step):
@@ -52,7 +41,7 @@ class FirstRelease(Step):
         if done:
             says = [f"{project.name} {done.release.version} runs in {done.environment.name}."]
             return Progress(is_done=True, says=says)
-        if not project.artifacts.exists():
+        if not here.has_builds:
             return Progress()
         if next(unbound(here), None):
             return Progress(says=["Say where in the cluster it runs."])
@@ -79,42 +68,8 @@ class FirstRelease(Step):
         """Bind them in every environment."""
         for target, image in list(unbound(here)):
             field = f"runs_{image.pk}"
-            workload, _, container = fields[field].partition("/")
-            if not workload or not container:
-                raise InvalidInput.of(field, "Write the Deployment, a slash and the container.")
-            there = any(
-                (each["name"], each["container"]) == (workload, container)
-                for each in _seen_in(target)
-            )
-            # What kubectl or Helm set up is taken over: somebody has just said that it is this one.
-            spec = BindingSpec(workload=workload, container=container, adopt=there)
-            add_binding(target.environment, image, spec, by=here.caller)
+            bind(target, image, parse_workload(field, fields[field]), by=here.caller)
         return "It is known where the images run."
-
-
-def unbound(here: Situation) -> Iterator[tuple[Target, Artifact]]:
-    """Yield the images that have no place yet, with the target in which they have none."""
-    images = here.project.artifacts.filter(kind=ArtifactKind.IMAGE).order_by("name")
-    for target in here.targets:
-        if executor_of(target).binds_workloads:
-            bound = set(target.bindings.values_list("artifact", flat=True))
-            yield from ((target, image) for image in images if image.pk not in bound)
-
-
-def _seen_in(target: Target) -> Sequence[Mapping[str, str]]:
-    """Return the containers that its last test found; there is none of a target that was never tested."""
-    test = getattr(target, "last_test", None)
-    return test.workloads if test else ()
-
-
-def _found(here: Situation, image: Artifact) -> str:
-    """Return the container in the clusters that runs an image of that name."""
-    for target in here.targets:
-        for each in _seen_in(target):
-            name = each["image"].partition("@")[0].rpartition("/")[2].partition(":")[0]
-            if image.name in (name, each["name"]):
-                return f"{each['name']}/{each['container']}"
-    return ""
 
 
 STEP: Final = FirstRelease()

@@ -1,0 +1,29 @@
+"""Create an artifact before its first version, so that it can be bound to a workload."""
+
+from django.db import transaction
+
+from audit.record import record
+from catalog.audit_events import CatalogEvent
+from catalog.locking import locked
+from catalog.models import Artifact, Project, User
+from catalog.permissions import Permission, check_in_use, require
+from catalog.validation import check_fields
+
+
+@transaction.atomic(durable=True)
+def declare_artifact(project: Project, *, name: str, kind: str, by: User) -> Artifact:
+    """Return the project's artifact of that name, creating it if necessary.
+
+    Raises:
+        NotPermitted: without ``manage_project``.
+        InvalidInput: the name or the kind is invalid.
+        WrongMoment: the project is archived.
+    """
+    project = locked(project)
+    require(Permission.MANAGE_PROJECT, by, project)
+    check_in_use(project)
+    check_fields(Artifact(project=project, name=name, kind=kind), "name", "kind")
+    artifact, is_new = project.artifacts.get_or_create(name=name, defaults={"kind": kind})
+    if is_new:
+        record(CatalogEvent.ARTIFACT_DECLARED, subject=project, by=by, artifact=name, kind=kind)
+    return artifact
