@@ -923,15 +923,20 @@ def send_reports(
 
     One that is refused keeps no other out, and ends the command when all were sent.
     """
+    from hashlib import sha256
+
     place = f"artifact-versions/{version['id']}/evidence/"
     there = portal.get(place, counts="true")["results"]
     sent, refused = [], []
-    for paths in together(files_named(patterns)):
+    files = files_named(patterns)
+    # The portal never replaces a report whose files belong to the same call.
+    sent_with = " ".join(sha256(read_bytes(path)).hexdigest() for path in files)
+    for paths in together(files):
         contents = [read_bytes(path) for path in paths]
         found = same_report(there, contents, settings)
         if found is None:
             try:
-                found = upload(portal, place, list(zip(paths, contents)), settings)
+                found = upload(portal, place, list(zip(paths, contents)), sent_with, settings)
             except Stop as stop:
                 if stop.problem.get("status") != _BAD_REPORT:
                     raise
@@ -942,6 +947,8 @@ def send_reports(
         sent.append(found)
         name = f" {found['name']}" if found["name"] else ""
         portal.voice.say(f"{version['artifact']}: {found['kind']}{name}: {found['summary']}")
+        for old in found.get("replaces", ()):
+            portal.voice.item(f"Replaces report {old['id']} ({old['file_name']}): {old['summary']}")
     if refused:
         raise Stop(WRONG_USE, " ".join(refused))
     return sent
@@ -983,11 +990,16 @@ def same_report(
 
 
 def upload(
-    portal: Portal, place: str, files: Iterable[tuple[str, bytes]], settings: argparse.Namespace
+    portal: Portal,
+    place: str,
+    files: Sequence[tuple[str, bytes]],
+    sent_with: str,
+    settings: argparse.Namespace,
 ) -> dict[str, Any]:
     """Send files as one report."""
     boundary = os.urandom(16).hex()
     parts = [("name", settings.report_name), ("kind", settings.report_kind)]
+    parts += [("sent_with", sent_with), ("path", plain(files[0][0])[-500:])]
     body = b"".join(
         f'--{boundary}\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n'.encode()
         for name, value in parts
@@ -1241,18 +1253,18 @@ def standing(portal: Portal, number: int, settings: argparse.Namespace) -> int:
 
 def do_ship(portal: Portal, settings: argparse.Namespace) -> int:
     """Register, report, release and request in one call."""
-    things: list[tuple[str, list[str]]] = []
+    things: dict[str, list[str]] = {}
     for flag, value in settings.things or ():
         if flag == "--artifact":
-            things.append((value, []))
+            reports = things.setdefault(value, [])
         elif things:
-            things[-1][1].append(value)
+            reports.append(value)
         else:
             raise Stop(WRONG_USE, "--report comes after the --artifact that it is about.")
     if not things:
         raise Stop(WRONG_USE, "Name what to ship: --artifact IMAGE@sha256:…, once for each.")
     items = []
-    for what, reports in things:
+    for what, reports in things.items():
         items.append(register(portal, what, settings))
         if reports:
             send_reports(portal, items[-1], reports, settings)
