@@ -122,6 +122,10 @@ class CatalogEvent(EventName):
         "catalog.under_way_stopped",
         "{actor} stopped what {account} had set in motion: {what}.",
     )
+    ARTIFACT_DECLARED = (
+        "catalog.artifact_declared",
+        "{actor} added the {kind} {artifact} to {object}.",
+    )
     ARTIFACT_VERSION_REGISTERED = (
         "catalog.artifact_version_registered",
         "{actor} registered {object} as {digest}.",

@@ -26,6 +26,7 @@ from deployments.models import (
 )
 from deployments.queue import nudge_next, nudge_to_take_back
 from deployments.running import deployments_in_effect
+from deployments.setup_protection import protect_after_setup
 from models_registry.aliases import order_aliases
 from models_registry.models import Finding
 from releases import progress
@@ -54,6 +55,7 @@ def succeed(deployment: Deployment, *, what: str) -> None:
     order_aliases(
         deployment.environment, change_request.release_id, change_request=change_request.number
     )
+    protect_after_setup(change_request.project_id)
     mark_for_evaluation(Q(environment=deployment.environment_id))  # they have another champion now
     nudge_next(deployment.environment_id)
 

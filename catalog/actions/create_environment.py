@@ -25,6 +25,7 @@ def create_environment(
     tier: str,
     position: int | None = None,
     protected: bool = False,
+    protect_after_setup: bool = False,
     by: User,
 ) -> Environment:
     """Add an environment; without a position it comes last. Memberships without limits hold there too.
@@ -42,6 +43,7 @@ def create_environment(
     environment = Environment(
         project=project, name=name, tier=tier, position=last + 1 if position is None else position
     )
+    environment.protect_after_setup = protect_after_setup
     check_fields(environment, "name", "tier", "position")
     check_position(environment.position)
     taken_by = project.environments.filter(position=environment.position).first()

@@ -185,6 +185,8 @@ class Environment(models.Model):
         db_default=False,
         help_text="Changes that could weaken this environment need approval from a second person.",
     )
+    protect_after_setup = models.BooleanField(default=False, db_default=False, editable=False)
+    """Set by the setup wizard: if the tier is production, the project's first deployment protects it."""
     position = models.PositiveSmallIntegerField()
     created_at = models.DateTimeField(auto_now_add=True)
     retired_at = models.DateTimeField(null=True, blank=True, editable=False)
