@@ -7,6 +7,7 @@ answer: what was committed is done, and whoever did it must hear of it.
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
+from datetime import datetime, timedelta
 from functools import cache, partial
 from typing import Any, Final
 
@@ -22,6 +23,8 @@ REEVALUATE_PROJECT = "releases.reevaluate_project"
 
 PATIENCE: Final = 1.5
 """Seconds for the broker to take the connection, and for each of its answers. Workers have more."""
+TIMER_TTL: Final = timedelta(minutes=1)
+"""A timer that is later than this is discarded: a sweep has picked up its row by then."""
 
 log = structlog.get_logger(__name__)
 
@@ -50,7 +53,12 @@ def nudge(task: str, key: int, *, expires: int | None = None) -> None:
     transaction.on_commit(partial(_send, task, key, expires), robust=True)
 
 
-def _send(task: str, key: int, expires: int | None) -> None:
+def nudge_at(task: str, key: int, at: datetime) -> None:
+    """Like :func:`nudge`, but the task starts no earlier than ``at``. Waiting occupies no worker."""
+    transaction.on_commit(partial(_send, task, key, at + TIMER_TTL, at), robust=True)
+
+
+def _send(task: str, key: int, expires: int | datetime | None, eta: datetime | None = None) -> None:
     if _is_silent.get():
         return
     if _absence.is_presumed:
@@ -58,7 +66,7 @@ def _send(task: str, key: int, expires: int | None) -> None:
         return
     try:
         with _producers().acquire(block=True, timeout=PATIENCE) as producer:
-            current_app.send_task(task, args=[key], expires=expires, producer=producer)
+            current_app.send_task(task, args=[key], expires=expires, eta=eta, producer=producer)
     except OperationalError:
         _absence.note()
         log.warning("nudge_lost", task=task, key=key)

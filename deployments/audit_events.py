@@ -40,6 +40,11 @@ class DeploymentEvent(EventName):
     )
     PUTTING_BACK = "deployments.putting_back", "The {object} is being put back: {why}", "rollback"
     PUT_BACK = "deployments.put_back", "{workload} was put back to {images}.", "rollback"
+    POD_DELETED = (
+        "deployments.pod_deleted",
+        "Pod {pod} of {workload} was deleted because it blocked the rollback.",
+        "rollback",
+    )
     CALLED_OUT = "deployments.called_out", "The executor of the {object} was called at {host}."
     WAITING = "deployments.waiting", "The {object} waits for a report until {until}."
     REPORTED = (

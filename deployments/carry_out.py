@@ -3,7 +3,11 @@
 Claim it (a short transaction), let the executor do what is not done yet (no transaction is open while
 somebody outside is asked), bring it to an end (a short transaction). It may stop anywhere: the next
 worker claims it when the lease has run out and goes on from the steps that are written down.
+
+Each call is one short turn. A step that has to wait suspends the deployment until a timer or a watch event.
 """
+
+from datetime import datetime
 
 import structlog
 from celery.exceptions import SoftTimeLimitExceeded
@@ -19,7 +23,7 @@ from deployments.actions.note_no_answer import note_no_answer
 from deployments.actions.wait_for_word import wait_for_word
 from deployments.executors.port import DefiniteNo, Done, Later, NoAnswer, Waits
 from deployments.executors.registry import executor_of
-from deployments.executors.work import LeaseLost, MayNotGoOn, StoppedByFreeze, Work
+from deployments.executors.work import LeaseLost, MayNotGoOn, StoppedByFreeze, Suspended, Work
 from deployments.models import Target
 from deployments.queue import models_about_to_go
 from models_registry.last_look import confirm
@@ -27,20 +31,23 @@ from models_registry.last_look import confirm
 log = structlog.get_logger(__name__)
 
 
-def carry_out(number: int, *, worker: str) -> None:
+def carry_out(number: int, *, worker: str) -> datetime | None:
     """Carry out the change request as far as it goes now; nothing to do is no error.
 
     Args:
         number: the change request's.
         worker: who does it, for people; each call has a lease of its own.
+
+    Returns:
+        When the deployment is resumed, if this call suspended it.
     """
     if not confirm(models_about_to_go(number)):
-        return  # another worker looks; the sweep comes again
+        return None  # another worker looks; the sweep comes again
     work = claim(number, worker=worker)
     if work is None:
-        return
+        return None
     try:
-        _bring_to_an_end(work)
+        return _take_turn(work)
     except LeaseLost as lost:
         log.info("lease_lost", change_request=number, reason=str(lost))
     except (DatabaseError, InterfaceError):
@@ -54,16 +61,21 @@ def carry_out(number: int, *, worker: str) -> None:
     except BaseException:  # the worker is told to stop
         let_go(work)
         raise
+    return None
 
 
-def _bring_to_an_end(work: Work) -> None:
+def _take_turn(work: Work) -> datetime | None:
     try:
         if work.deployment.reason:
             _put_back(work)
         else:
             _advance(work)
+    except Suspended as suspended:
+        come_back_later(work, suspended.resume_at)
+        return suspended.resume_at
     except NoAnswer as silence:
         note_no_answer(work, why=silence.sentence)
+    return None
 
 
 def _advance(work: Work) -> None:
@@ -81,7 +93,7 @@ def _advance(work: Work) -> None:
         case Done(what):
             finish(work, what=what)
         case Later(at):
-            come_back_later(work, at)
+            raise Suspended(at)
         case Waits():
             wait_for_word(work)
 

@@ -1,17 +1,20 @@
-"""Nothing can be done for a while: the worker is free, and another one goes on when it is time."""
+"""Suspend a deployment that has to wait, and resume it on a timer or a watch event."""
 
 from datetime import datetime
 
 from django.db import transaction
 from django.utils import timezone
 
+from catalog.nudges import nudge_at
 from deployments.executors.work import Work
 from deployments.models import Deployment
+from deployments.queue import nudge
+from releases.queue import CARRY_OUT
 
 
 @transaction.atomic(durable=True)
 def come_back_later(work: Work, at: datetime) -> None:
-    """End the lease until then.
+    """Release the lease and set a timer. If the timer is lost, the sweep resumes the deployment.
 
     Raises:
         LeaseLost: another worker holds it.
@@ -21,4 +24,19 @@ def come_back_later(work: Work, at: datetime) -> None:
     deployment.lease_holder = ""
     deployment.lease_until = timezone.now()
     deployment.try_again_at = at
-    deployment.save(update_fields=["lease_holder", "lease_until", "try_again_at"])
+    deployment.tries = 0
+    deployment.save(update_fields=["lease_holder", "lease_until", "try_again_at", "tries"])
+    nudge_at(CARRY_OUT, deployment.change_request_id, at)
+
+
+@transaction.atomic(durable=True)
+def resume_now(environment_id: int) -> bool:
+    """Resume the environment's suspended deployment before its timer; return whether there was one."""
+    suspended = Deployment.objects.suspended().filter(environment=environment_id)
+    deployment = suspended.select_for_update(no_key=True, skip_locked=True).first()
+    if deployment is None:
+        return False
+    deployment.try_again_at = timezone.now()
+    deployment.save(update_fields=["try_again_at"])
+    nudge(deployment.change_request_id)
+    return True

@@ -61,7 +61,7 @@ def _is_hopeless(deployment: Deployment, now: datetime) -> bool:
 def pause_after(tries: int) -> timedelta:
     """Return how long to leave the target alone after so many tries in a row."""
     first = timedelta(seconds=settings.CARRY_OUT_RETRY_SECONDS)
-    return min(first * (1 << (tries - 1)), LONGEST_PAUSE)
+    return min(first * (1 << min(tries - 1, 16)), LONGEST_PAUSE)
 
 
 def _last_word(deployment: Deployment, why: str) -> str:

@@ -1,4 +1,4 @@
-"""An API server as the official client reaches it: ask, list in pages, apply, hold until something happens.
+"""An API server as the official client reaches it: request, list in pages, apply.
 
 One client per cluster and process: it holds a connection pool and, with TLS, a context that are dear to make.
 """
@@ -90,29 +90,6 @@ class ApiServer:
             following = (page.get("metadata") or {}).get("continue") or ""
             if not following:
                 return
-
-    def _await_change(self, workload: Workload, since: str, seconds: float) -> None:
-        """Watch until something happens to the workload, or until the time is over."""
-        query = [
-            ("watch", "true"),
-            ("fieldSelector", f"metadata.name={workload.name}"),
-            ("resourceVersion", since),
-            ("timeoutSeconds", str(max(1, round(seconds)))),
-        ]
-        path = manifests.collection(workload.kind, workload.namespace)
-        try:
-            response = self._send("GET", path, query=query, read_seconds=seconds)
-        except HTTPError:
-            # Nothing happened in time, or nobody is there: the look that follows finds out which.
-            return
-        try:
-            if response.status == 200:  # noqa: PLR2004 -- OK
-                next(response.response.stream(65_536), None)
-        except HTTPError:
-            return
-        finally:
-            # An open watch would go on streaming into a connection that others would then get.
-            response.response.close()
 
     def _ask(self, method: str, path: str, *, about: str, **more: Any) -> Object:
         return self._exchange(method, path, about=about, **more)[0]

@@ -126,7 +126,6 @@ class WorkloadState:
     replicas: int = 0
     ready_replicas: int = 0
     uid: str = ""
-    resource_version: str = ""
     annotations: Mapping[str, str] = field(default_factory=dict)
     labels: Mapping[str, str] = field(default_factory=dict)
     warnings: tuple[str, ...] = ()
@@ -156,6 +155,14 @@ class PodProblem:
 
 
 @dataclass(frozen=True)
+class StuckPod:
+    """An unready pod of an outdated revision, which its StatefulSet will not replace until it is deleted."""
+
+    name: str
+    uid: str
+
+
+@dataclass(frozen=True)
 class RolloutStatus:
     """One look at a rollout. ``reason`` is a sentence that may stand on a page as it is."""
 
@@ -171,8 +178,9 @@ class RolloutStatus:
     problems: tuple[PodProblem, ...] = ()
     warnings: tuple[str, ...] = ()
     """The latest warning events of the new pods and their owners, newest first."""
-    resource_version: str = ""
-    """Hand it to :meth:`Cluster.wait` as ``since`` so that no change between is missed."""
+    steady_in: timedelta | None = None
+    """The time until a ready pod has stayed ready for long enough, if the rollout waits for that."""
+    stuck_pods: tuple[StuckPod, ...] = ()
 
     @property
     def done(self) -> bool:
@@ -326,19 +334,8 @@ class Cluster(Protocol):
         ended by themselves. Raise ``WorkloadMissing`` when it is gone.
         """
 
-    def wait(
-        self,
-        workload: Workload,
-        *,
-        since: str,
-        seconds: float = 2.0,
-        patience: timedelta = DEFAULT_PATIENCE,
-        steady: timedelta = AT_ONCE,
-    ) -> RolloutStatus:
-        """Hold until the workload changed after ``since``, at most ``seconds``, then look.
-
-        For a loop with heartbeats: ``status = cluster.wait(w, since=status.resource_version)``.
-        """
+    def delete_pod(self, namespace: str, pod: StuckPod) -> None:
+        """Delete exactly this pod, with its normal grace period. A pod that is already gone is no error."""
 
     def running_digests(self, workload: Workload) -> RunningDigests:
         """Read what the workload's pods really run, old and new ones."""

@@ -40,7 +40,6 @@ def state_of(workload: Workload, live: Object) -> WorkloadState:
         replicas=spec.get("replicas", 1),
         ready_replicas=status.get("readyReplicas", 0),
         uid=metadata.get("uid", ""),
-        resource_version=metadata.get("resourceVersion", ""),
         annotations=metadata.get("annotations") or {},
         labels=metadata.get("labels") or {},
     )

@@ -120,7 +120,6 @@ def state_of(workload: Workload, live: Object) -> ServingState:
         canaries=len(spec.get("canary") or []) + pinned,
         stopped=annotations.get(STOP) == "true",
         is_ours=(metadata.get("labels") or {}).get(LABEL_MANAGED_BY) == FIELD_MANAGER,
-        resource_version=metadata.get("resourceVersion", ""),
     )
 
 

@@ -10,7 +10,8 @@ from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from deployments.clients import rollouts
-from deployments.clients.cluster import RolloutPhase, RolloutStatus, WorkloadKind
+from deployments.clients.cluster import RolloutPhase, RolloutStatus, StuckPod, WorkloadKind
+from deployments.clients.cluster_objects import condition
 
 Object = dict[str, Any]
 
@@ -44,7 +45,6 @@ def _numbers(live: Object, **counts: Any) -> RolloutStatus:
         reason="",
         generation=metadata.get("generation", 0),
         observed_generation=int(status.get("observedGeneration") or 0),
-        resource_version=metadata.get("resourceVersion", ""),
         **counts,
     )
 
@@ -71,18 +71,51 @@ def stateful_set(live: Object) -> RolloutStatus:
     )
     strategy = spec.get("updateStrategy") or {}
     partition = (strategy.get("rollingUpdate") or {}).get("partition") or 0
-    if strategy.get("type") == "OnDelete":
+    # Once a template is restored, both revisions are equal again although pods of the failed one remain.
+    is_outdated = seen.updated < seen.desired
+    is_on_delete = strategy.get("type") == "OnDelete"
+    is_updating = status.get("updateRevision") != status.get("currentRevision")
+    if is_outdated and is_on_delete:
         waits_for = "Its update strategy is OnDelete: somebody has to delete its pods."
-        waits_for = waits_for if seen.updated < seen.desired else ""
-    elif partition:
+    elif is_outdated and partition:
         waits_for = f"Its partition keeps {partition} pods at the version before."
     elif seen.ready < seen.desired:
         waits_for = f"{seen.ready} of {seen.desired} pods are ready."
-    elif status.get("updateRevision") != status.get("currentRevision"):
+    elif is_outdated or (is_updating and not is_on_delete):
         waits_for = f"{seen.updated} of {seen.desired} pods are replaced."
     else:
         waits_for = ""
     return _judged(seen, waits_for)
+
+
+def with_stuck_pods(seen: RolloutStatus, live: Object, pods: list[Object]) -> RolloutStatus:
+    """Add the outdated pods that block a StatefulSet's rolling update because they are not ready.
+
+    The controller waits for them to become ready before it replaces any pod:
+    https://kubernetes.io/docs/concepts/workloads/controllers/statefulset/#forced-rollback
+    """
+    spec = live["spec"]
+    strategy = spec.get("updateStrategy") or {}
+    if seen.observed_generation < seen.generation or strategy.get("type") == "OnDelete":
+        return seen
+    partition = (strategy.get("rollingUpdate") or {}).get("partition") or 0
+    first_updated = ((spec.get("ordinals") or {}).get("start") or 0) + partition
+    stuck = tuple(
+        StuckPod(pod["metadata"]["name"], pod["metadata"]["uid"])
+        for pod in pods
+        if not _of_update(pod, live)
+        and "deletionTimestamp" not in pod["metadata"]
+        and condition(pod, "Ready").get("status") != "True"
+        and int(pod["metadata"]["name"].rpartition("-")[2]) >= first_updated
+    )
+    if not stuck:
+        return seen
+    names = " ".join(pod.name for pod in stuck)
+    reason = (
+        f"{seen.reason} Kubernetes does not replace an outdated pod that is not ready. To replace "
+        f"it, run `kubectl delete pod {names} --namespace {live['metadata']['namespace']}`."
+    )
+    return replace(seen, reason=reason, stuck_pods=stuck)
 
 
 def daemon_set(live: Object) -> RolloutStatus:

@@ -54,20 +54,6 @@ class ModelCalls(ApiServer):
             loading.Look(live, child, wanted, beside, problems, at, patience, refusals)
         )
 
-    def wait_for_serving(
-        self,
-        workload: Workload,
-        wanted: Predictor,
-        *,
-        since: str,
-        beside: bool = False,
-        seconds: float = 2.0,
-        patience: timedelta = DEFAULT_PATIENCE,
-    ) -> RolloutStatus:
-        if seconds > 0:
-            self._await_change(workload, since, seconds)
-        return self.serving_rollout(workload, wanted, beside=beside, patience=patience)
-
     def splits_traffic(self, workload: Workload) -> bool:
         is_standard = inference.mode_of(self._live(workload)) is ServingMode.STANDARD
         return not is_standard or self._route(workload) is not None

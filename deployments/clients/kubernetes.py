@@ -21,12 +21,14 @@ from deployments.clients.cluster import (
     NotAllowed,
     RolloutStatus,
     RunningDigests,
+    StuckPod,
     Workload,
+    WorkloadKind,
     WorkloadMissing,
     WorkloadState,
 )
 from deployments.clients.connection import ClusterConnection, open_client
-from deployments.clients.kinds import KINDS
+from deployments.clients.kinds import KINDS, with_stuck_pods
 from deployments.clients.kserve import ModelCalls
 from deployments.clients.serving import ServingCluster
 from deployments.clients.watching import WatchCalls
@@ -145,27 +147,23 @@ class KubernetesCluster(ModelCalls, WatchCalls):
         seen = KINDS[workload.kind].status(live)
         if seen.done and not (steady and KINDS[workload.kind].runs_always):
             return seen
-        _, new = self._pods(live, workload)
+        pods, new = self._pods(live, workload)
         if seen.done:
             return rollouts.if_steady(seen, new, steady=steady, patience=patience, at=self._now)
+        if workload.kind is WorkloadKind.STATEFUL_SET:
+            seen = with_stuck_pods(seen, live, pods)
         problems = rollouts.problems_of(new)
         judged = rollouts.with_reasons(seen, live, problems, at=self._now, patience=patience)
         if not problems and not judged.failed:
             return judged
         return RolloutStatus(**{**vars(judged), "warnings": self._warnings(workload, live, new)})
 
-    def wait(
-        self,
-        workload: Workload,
-        *,
-        since: str,
-        seconds: float = 2.0,
-        patience: timedelta = DEFAULT_PATIENCE,
-        steady: timedelta = AT_ONCE,
-    ) -> RolloutStatus:
-        if seconds > 0:
-            self._await_change(workload, since, seconds)
-        return self.rollout(workload, patience=patience, steady=steady)
+    def delete_pod(self, namespace: str, pod: StuckPod) -> None:
+        # The replacement has the same name. The precondition protects it: the server then returns 409.
+        body = {"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": {"uid": pod.uid}}
+        path = f"/api/v1/namespaces/{namespace}/pods/{pod.name}"
+        with suppress(WorkloadMissing):
+            self._ask("DELETE", path, body=body, about=f"pod {pod.name}")
 
     def running_digests(self, workload: Workload) -> RunningDigests:
         everything, new = self._pods(self._live(workload), workload)

@@ -48,8 +48,7 @@ class Look:
 def judge(look: Look) -> RolloutStatus:
     """Say how far it is: done, under way, or failed and why."""
     counted = rollouts.status_of(look.child) if look.child else _NOTHING
-    revision = look.live["metadata"].get("resourceVersion", "")
-    seen = replace(counted, resource_version=revision, phase=RolloutPhase.PROGRESSING)
+    seen = replace(counted, phase=RolloutPhase.PROGRESSING)
     failed = _failure(look)
     if failed:
         patient_until = applied_at(look.live) + look.patience
@@ -58,10 +57,9 @@ def judge(look: Look) -> RolloutStatus:
     if look.child is None or not carries(look.child, look.wanted):
         return _not_begun(seen, look)
     if not counted.done:
-        judged = rollouts.with_reasons(
+        return rollouts.with_reasons(
             seen, look.child, look.problems, at=look.at, patience=look.patience
         )
-        return replace(judged, resource_version=revision)
     waits_for = _waits_for(look)
     if waits_for:
         return replace(seen, reason=waits_for)

@@ -42,7 +42,6 @@ def status_of(live: Object) -> RolloutStatus:
         total=status.get("replicas", 0),
         generation=metadata.get("generation", 0),
         observed_generation=status.get("observedGeneration", 0),
-        resource_version=metadata.get("resourceVersion", ""),
     )
     waits_for = _waits_for(numbers, paused=bool(spec.get("paused")))
     if waits_for:
@@ -92,7 +91,10 @@ def if_steady(
                 sentence += (
                     f" It ended by itself after {round(ran.total_seconds())} seconds before."
                 )
-            return replace(seen, phase=RolloutPhase.PROGRESSING, reason=sentence)
+            steady_in = since + needed - at if since else None
+            return replace(
+                seen, phase=RolloutPhase.PROGRESSING, reason=sentence, steady_in=steady_in
+            )
     return seen
 
 

@@ -83,7 +83,6 @@ class ServingState:
     """How many challengers it has, ours or somebody else's; a pinned Knative revision is one."""
     stopped: bool = False
     is_ours: bool = False
-    resource_version: str = ""
 
 
 @dataclass(frozen=True)
@@ -137,18 +136,6 @@ class ServingCluster(Cluster, Protocol):
 
         Raise ``WorkloadMissing`` when the service is gone.
         """
-
-    def wait_for_serving(
-        self,
-        workload: Workload,
-        wanted: Predictor,
-        *,
-        since: str,
-        beside: bool = False,
-        seconds: float = 2.0,
-        patience: timedelta = DEFAULT_PATIENCE,
-    ) -> RolloutStatus:
-        """Hold until the service changed after ``since``, at most ``seconds``, then look."""
 
     def splits_traffic(self, workload: Workload) -> bool:
         """Tell whether anything can send a challenger a part of the service's traffic, as far as is known."""

@@ -4,6 +4,8 @@ An executor says beforehand which steps it will take, then takes those that are 
 asked again at any time, by another worker, after a crash: every step is idempotent or finds out how far
 it got. It writes only through :class:`~deployments.executors.work.Work`, which refuses a worker that has
 lost its lease, and it holds no transaction while somebody else is being asked.
+
+An executor never sleeps or polls in a loop. A step that has to wait calls ``Work.suspend``.
 """
 
 from abc import ABC, abstractmethod
@@ -153,6 +155,10 @@ class Executor(ABC):
         """Return how long an attempt may take."""
         return timedelta(seconds=target.timeout_seconds)
 
+    def endpoint(self, target: Target) -> str:
+        """Identify the outside system. Targets that share it share a limit on slow calls."""
+        return f"environment:{target.environment_id}"
+
     def test(self, target: Target, *, prepare: bool = False) -> Tested:
         """Ask, without any effect, whether the portal can reach the target and work there. A worker does it.
 
@@ -190,6 +196,7 @@ class Executor(ABC):
         Raises:
             DefiniteNo: it cannot be done; what was begun must be put back.
             NoAnswer: nobody could tell; ask again later.
+            Suspended: a step has to wait.
             LeaseLost: another worker does it now.
         """
 
@@ -198,6 +205,7 @@ class Executor(ABC):
 
         Raises:
             NoAnswer: nobody could tell; ask again later.
+            Suspended: a step has to wait.
             LeaseLost: another worker does it now.
         """
         return []

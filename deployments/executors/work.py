@@ -5,11 +5,11 @@ is still ours (fencing). A worker that was asleep for too long stops there with 
 """
 
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from datetime import datetime, timedelta
 from functools import cached_property
-from typing import Any
+from typing import Any, NoReturn
 
 from django.conf import settings
 from django.db import transaction
@@ -41,6 +41,18 @@ STOP_SEEN_WITHIN = 5.0
 each time."""
 
 
+MIN_POLL_INTERVAL = timedelta(seconds=0.2)
+MAX_POLL_INTERVAL = timedelta(seconds=5)
+
+
+class Suspended(Exception):
+    """The current step has to wait. The worker releases the deployment, and any worker resumes it later."""
+
+    def __init__(self, resume_at: datetime) -> None:
+        super().__init__(f"Suspended until {resume_at.isoformat()}.")
+        self.resume_at = resume_at
+
+
 class LeaseLost(Exception):
     """Another worker took the deployment over, or somebody brought it to an end."""
 
@@ -62,6 +74,12 @@ def lease_end() -> datetime:
     return timezone.now() + timedelta(seconds=settings.CARRY_OUT_LEASE_SECONDS)
 
 
+def poll_interval(waited: timedelta) -> timedelta:
+    """Return the time until the next poll. It grows with the wait, so slow rollouts cost little."""
+    longest = min(MAX_POLL_INTERVAL, timedelta(seconds=settings.CARRY_OUT_LEASE_SECONDS / 3))
+    return min(max(waited / 3, MIN_POLL_INTERVAL), longest)
+
+
 def plain(sentence: str) -> str:
     """Return the words of somebody outside as they can be stored and shown."""
     cleaned = sentence.encode("utf-8", "replace").decode().replace("\x00", "").strip()
@@ -80,8 +98,7 @@ class Work:
         self.deployment = deployment
         self.holder = deployment.lease_holder
         self.steps = list(deployment.steps.all())
-        self._begun_at = timezone.now()
-        self._begun = self._kept = time.monotonic()
+        self._kept = time.monotonic()
         self._seen_free = float("-inf")
 
     @property
@@ -98,13 +115,8 @@ class Work:
 
     @property
     def out_of_time(self) -> bool:
-        """Whether the whole attempt has taken as long as it may.
-
-        By the time that has passed since the work was taken up: a clock that was set, or a machine that
-        slept, took none from the rollout.
-        """
-        passed = timedelta(seconds=time.monotonic() - self._begun)
-        return self._begun_at + passed >= self.deployment.give_up_at
+        """Whether the deployment's deadline has passed."""
+        return timezone.now() >= self.deployment.give_up_at
 
     @property
     def has_changed_something(self) -> bool:
@@ -181,14 +193,14 @@ class Work:
         return list(self.change_request.release.artifact_versions.select_related("artifact"))
 
     def keep(self) -> None:
-        """Renew the lease when a third of it is gone; the heartbeat of every loop that waits."""
+        """Renew the lease when a third of it is gone. Call it between calls to an outside system."""
         if time.monotonic() - self._kept > settings.CARRY_OUT_LEASE_SECONDS / 3:
             self.confirm()
 
     # ── the steps ────────────────────────────────────────────────────────────────────────────────
 
     def begin(self, step: DeploymentStep) -> None:
-        """Show that a step is being done."""
+        """Show that a step is being done. A resumed step checks for a quarantine or freeze here."""
         with self.leased():
             self._refuse_to_go_on(within=STOP_SEEN_WITHIN)
             step.state = StepState.RUNNING
@@ -210,6 +222,46 @@ class Work:
         with self.leased():
             step.record = step.record | facts
             step.save(update_fields=["record"])
+
+    def time_since(self, step: DeploymentStep, marker: str) -> timedelta:
+        """Return the time since any worker first passed ``marker`` for this step."""
+        if marker not in step.record:
+            self.remember(step, **{marker: timezone.now().isoformat()})
+        return timezone.now() - datetime.fromisoformat(step.record[marker])
+
+    def change_once(
+        self, step: DeploymentStep, marker: str, change: Callable[[], object]
+    ) -> timedelta:
+        """Change the outside system, unless an earlier turn did, and return the time since the change.
+
+        ``change`` must be idempotent: a worker can die before it has stored the marker.
+        """
+        if marker not in step.record:
+            self.confirm()
+            change()
+        return self.time_since(step, marker)
+
+    def suspend(
+        self,
+        step: DeploymentStep,
+        message: str,
+        *,
+        interval: timedelta | None = None,
+        at_most: timedelta | None = None,
+    ) -> NoReturn:
+        """Show what the step is waiting for and free the worker. The executor is called again later.
+
+        Args:
+            interval: the time until then; by default :func:`poll_interval`.
+            at_most: the remaining wait, if it is known.
+
+        Raises:
+            Suspended: always.
+        """
+        self.say(step, message)
+        now = timezone.now()
+        delay = poll_interval(now - (step.started_at or now)) if interval is None else interval
+        raise Suspended(now + (delay if at_most is None else min(delay, at_most)))
 
     def ask(self, step: DeploymentStep, event: EventName, **facts: Any) -> None:
         """Ask people, once: the event is about the change request, and tells them."""

@@ -46,6 +46,12 @@ class DeploymentQuerySet(models.QuerySet["Deployment"]):
             models.Q(try_again_at=None) | models.Q(try_again_at__lte=now)
         )
 
+    def suspended(self) -> "DeploymentQuerySet":
+        """Return those that wait for their timer, except for a retry of an unavailable target."""
+        return self.filter(
+            state=DeploymentState.RUNNING, lease_holder="", tries=0, try_again_at__gt=timezone.now()
+        )
+
     def from_a_later_clock(self) -> "DeploymentQuerySet":
         """Return those with a lease that is longer than any: the clock was set back since it was given."""
         longest = timezone.now() + timedelta(seconds=settings.CARRY_OUT_LEASE_SECONDS)
@@ -86,6 +92,7 @@ class Deployment(models.Model):
     tries = models.PositiveSmallIntegerField(default=0)
     """How often in a row the target did not answer."""
     try_again_at = models.DateTimeField(null=True, blank=True)
+    """When a suspended deployment is resumed, or an unavailable target is retried."""
     is_to_take_back = models.BooleanField(default=False, db_default=False)
     """Whether the portal has yet to ask for the way back, since it failed its verification."""
     replaced_by = models.BigIntegerField(null=True, blank=True)

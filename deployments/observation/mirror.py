@@ -38,6 +38,8 @@ class Mirror:
         self._kept: dict[str, dict[str, Pod | Workload]] = {}
         self._lost: dict[str, str] = {}
         self._kinds = frozenset(kinds) | {POD}
+        self.workload_events = 0
+        """Counts watch events for workloads. Each one may be progress of a rollout."""
 
     def replace(self, kind: str, things: Mapping[str, Pod | Workload]) -> None:
         """Take over a whole list."""
@@ -53,7 +55,9 @@ class Mirror:
             before = kept.pop(name, None) if thing is None else kept.get(name)
             if thing is not None:
                 kept[name] = thing
-        if before != thing:
+            if kind != POD:
+                self.workload_events += 1
+        if before != thing or kind != POD:
             self._woken()
 
     def lose(self, kind: str, why: str) -> None:

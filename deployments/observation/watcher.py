@@ -18,6 +18,7 @@ from django.db.models import Exists, OuterRef, Subquery
 from django.utils import timezone
 
 from audit.origin import Origin, coming_from
+from deployments.actions.come_back_later import resume_now
 from deployments.actions.note_gap import note_gap
 from deployments.actions.note_what_runs import note_what_runs
 from deployments.clients.watching import WatchedCluster
@@ -59,6 +60,19 @@ class Watched:
     lookout: Lookout
     written: Sighting | None = None
     waiting: Waiting = field(default_factory=Waiting)
+    handled_events: int = 0
+
+    def resume_deployment(self) -> None:
+        """Resume a suspended deployment if a workload changed.
+
+        While a worker holds the deployment, the event stays pending: the worker may have missed it.
+        """
+        events = self.lookout.mirror.workload_events
+        *_, is_busy = self.stand
+        if events != self.handled_events and (
+            not is_busy or resume_now(self.target.environment_id)
+        ):
+            self.handled_events = events
 
     def is_due(self, seen: Sighting) -> bool:
         """Return whether there is something to write, or perhaps to find."""
@@ -108,6 +122,7 @@ class WatchingProcess:
             return
         self._follow_targets()
         for each in self._watched.values():
+            each.resume_deployment()
             seen = each.lookout.mirror.now()
             if seen is not None and each.is_due(seen):
                 note_what_runs(each.target, seen, each.waiting)

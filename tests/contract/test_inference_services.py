@@ -67,10 +67,8 @@ def follow(cluster, service, wanted, *, beside=False, **options):
         if status.phase is not RolloutPhase.PROGRESSING:
             return status
         assert status.reason
-        since = status.resource_version
-        status = cluster.wait_for_serving(
-            service, wanted, since=since, beside=beside, seconds=1, **options
-        )
+        time.sleep(0.1)
+        status = cluster.serving_rollout(service, wanted, beside=beside, **options)
     raise AssertionError(status)
 
 

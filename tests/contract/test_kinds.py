@@ -1,15 +1,16 @@
 """Every kind of workload that runs images, through the port: taken over, rolled out, read back."""
 
+import time
 from datetime import timedelta
 
 import pytest
 
-from deployments.clients.cluster import WorkloadKind
+from deployments.clients.cluster import ClusterUnavailable, WorkloadKind
 from deployments.clients.places import PLACES
 from deployments.clients.watching import POD
 from deployments.observation.seen import pod_of, workload_of
 from tests.contract import support
-from tests.contract.support import AFTER, MISSING, eventually
+from tests.contract.support import AFTER, BEFORE, MISSING, eventually
 
 SETS = (WorkloadKind.STATEFUL_SET, WorkloadKind.DAEMON_SET)
 
@@ -50,6 +51,26 @@ def test_a_pod_that_cannot_start_fails_its_rollout(cluster, charted, kind):
         lambda: (seen := cluster.rollout(workload, patience=timedelta(0))).failed and seen
     )
     assert "does not run" in status.reason
+
+
+def test_restored_stateful_set_stays_stuck_until_the_failed_pod_is_deleted(cluster, charted):
+    workload = charted(WorkloadKind.STATEFUL_SET)
+    eventually(lambda: cluster.rollout(workload).done, seconds=120)
+    cluster.apply(workload, {"main": MISSING}, force=True)
+    eventually(lambda: cluster.rollout(workload, patience=timedelta(0)).failed, seconds=120)
+    cluster.apply(workload, {"main": BEFORE}, force=True)
+    (pod,) = eventually(lambda: cluster.rollout(workload).stuck_pods, seconds=120)
+    time.sleep(2)  # the controller has seen the restored template and still replaces nothing
+    status = cluster.rollout(workload)
+    assert (status.done, status.stuck_pods) == (False, (pod,))
+    assert f"kubectl delete pod api-1 --namespace {workload.namespace}" in status.reason
+
+    cluster.delete_pod(workload.namespace, pod)
+    eventually(lambda: cluster.rollout(workload).done, seconds=120)
+    with pytest.raises(ClusterUnavailable, match="Precondition failed"):
+        cluster.delete_pod(workload.namespace, pod)  # the replacement has the same name
+    containers = cluster.running_digests(workload).containers
+    assert [(pod.image, pod.ready) for pod in containers] == [(BEFORE, True)] * 2
 
 
 def test_the_pods_of_a_job_belong_to_it_and_run_nothing_when_it_is_done(

@@ -8,7 +8,7 @@ import pytest
 import yaml
 from kubernetes import client
 
-from deployments.clients.cluster import AT_ONCE, NotAllowed, Workload, WorkloadKind
+from deployments.clients.cluster import AT_ONCE, NotAllowed, StuckPod, Workload, WorkloadKind
 from deployments.clients.kubernetes import KubernetesCluster
 from deployments.clients.serving import Predictor, Serving
 from deployments.clients.watching import POD
@@ -65,6 +65,8 @@ def rights(method, path, query, status):
         yield group, resource, "patch"
         if status == HTTPStatus.CREATED:
             yield group, resource, "create"
+    elif method == "DELETE":
+        yield group, resource, "delete"
     elif "watch" in query:
         yield group, resource, "watch"
     else:
@@ -106,9 +108,9 @@ def test_the_documented_role_is_enough_and_no_more_than_needed(restricted, chart
     cluster.apply(made, {"main": BEFORE}, template={})
     bound = [made, *(charted(kind) for kind in OTHERS)]
     for workload in bound:
-        cluster.listed(workload.kind.value, namespace, dict)
+        _, since = cluster.listed(workload.kind.value, namespace, dict)
         cluster.apply(workload, {"main": AFTER}, force=True)
-        cluster.wait(workload, since=cluster.current(workload).resource_version, seconds=1)
+        list(cluster.changes(workload.kind.value, namespace, since, seconds=1))
     assert cluster.list_workloads(namespace)
 
     _, since = cluster.listed(POD, namespace, dict)
@@ -117,13 +119,14 @@ def test_the_documented_role_is_enough_and_no_more_than_needed(restricted, chart
     cluster.apply(made, {"main": MISSING})
     eventually(lambda: cluster.rollout(made, patience=AT_ONCE).failed, seconds=60)
     cluster.apply(made, {"main": BEFORE})  # a rollback is an apply
+    cluster.delete_pod(namespace, StuckPod("gone-0", "no-such-uid"))
 
     served = Workload(namespace, "served", WorkloadKind.INFERENCE_SERVICE)
     predictor = Predictor("gs://models/fraud", "sklearn", replicas=1)
     cluster.serve(served, Serving(predictor))
-    cluster.listed(served.kind.value, namespace, dict)
-    since = cluster.serving(served).resource_version
-    cluster.wait_for_serving(served, predictor, since=since, seconds=1)
+    _, since = cluster.listed(served.kind.value, namespace, dict)
+    list(cluster.changes(served.kind.value, namespace, since, seconds=1))
+    cluster.serving_rollout(served, predictor)
     cluster.splits_traffic(served)
     assert cluster.asked == granted()
 

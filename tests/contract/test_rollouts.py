@@ -1,5 +1,6 @@
 """Rollouts through the port: what an apply owns, when a rollout is done, and why it fails."""
 
+import time
 from datetime import timedelta
 
 import pytest
@@ -47,11 +48,12 @@ def take_over(cluster, workload, image=AFTER, **options):
 def follow(cluster, workload, **options):
     """Wait until the rollout is over, as a carry-out does."""
     status = cluster.rollout(workload, **options)
-    for _ in range(200):
+    for _ in range(2000):
         if status.phase is not RolloutPhase.PROGRESSING:
             return status
         assert status.reason
-        status = cluster.wait(workload, since=status.resource_version, seconds=1, **options)
+        time.sleep(0.1)
+        status = cluster.rollout(workload, **options)
     raise AssertionError(status)
 
 

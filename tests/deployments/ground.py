@@ -14,12 +14,12 @@ from catalog.models import Environment, Project, the_portal
 from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.actions.create_cluster import create_cluster
 from deployments.actions.set_target import TargetSpec, set_target
-from deployments.carry_out import carry_out
 from deployments.clients.cluster import RunningDigests, Workload, WorkloadKind, WorkloadState
 from deployments.clients.connection import ClusterConnection
 from deployments.clients.kubernetes import connect
 from deployments.dry_run import dry_run
 from deployments.models import Cluster, Deployment
+from devkit.foreground import deploy_and_wait
 from releases.actions.activate_policy import activate_policy
 from releases.actions.create_policy import create_policy
 from releases.actions.publish_policy import publish_policy
@@ -151,7 +151,7 @@ class Ground:
 
 def run(change_request: ChangeRequest, worker: str = "celery@one") -> Deployment | None:
     """Carry it out as far as it goes, in this thread, and read what came of it."""
-    carry_out(change_request.number, worker=worker)
+    deploy_and_wait(change_request.number, worker=worker)
     change_request.refresh_from_db()
     return change_request.deployments.first()
 

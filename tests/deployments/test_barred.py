@@ -1,9 +1,9 @@
 """What is barred while it is being carried out does not arrive, whoever goes on with it."""
 
 from deployments.actions.claim import claim
-from deployments.carry_out import carry_out
 from deployments.executors.work import Work
 from deployments.models import Deployment
+from devkit.foreground import deploy_and_wait
 from releases.actions.bar import bar
 from tests import factories
 from tests.deployments.ground import abandon, run, steps_of
@@ -34,7 +34,7 @@ def test_what_is_barred_while_it_rolls_out_gives_way_to_what_ran_before(payments
             bar(bad, reason=WHY, by=factories.person("priya"))
 
     monkeypatch.setattr(Work, "begin", bar_it_meanwhile)
-    carry_out(change_request.number, worker="celery@one")
+    deploy_and_wait(change_request.number, worker="celery@one")
     change_request.refresh_from_db()
     assert change_request.state == "failed"
     assert ("put_back", "done") in steps_of(change_request.deployments.get())

@@ -1,7 +1,5 @@
 """One release with an image and a model: both are deployed, or neither."""
 
-from dataclasses import replace
-
 import pytest
 from django.urls import reverse
 from django.utils import timezone
@@ -10,8 +8,7 @@ from assurance.moment.history import History
 from assurance.moment.running import what_ran
 from audit.models import Event
 from deployments.actions.remove_binding import remove_binding
-from deployments.clients.cluster import ClusterRefused, ClusterUnavailable, RolloutPhase
-from deployments.executors.kubernetes import pace
+from deployments.clients.cluster import ClusterRefused, ClusterUnavailable
 from deployments.models import Deployment, DeploymentState, DeploymentStep, StepState
 from deployments.running import runs_in
 from releases.models import ChangeRequest
@@ -375,37 +372,6 @@ def test_a_failure_that_was_put_back_leaves_no_doubt(bundle, api):
     now = runs_in(bundle.staging.pk)
     assert now.doubts == ()
     assert all(each.verified for each in now.runs)
-
-
-def test_what_comes_back_and_does_not_start_is_not_called_put_back(bundle, api):
-    put_there(bundle)
-    bad = bundle.version()
-    api.fault("crash_loop", digest=bad.digest)
-    change_request = bundle.request(bad)
-    from deployments.executors.kubernetes.images import ImagePlacement  # noqa: PLC0415 -- the seam of this test
-
-    settle = ImagePlacement._settle
-
-    def worn_out(self, work, cluster, step):
-        return settle(self, work, Failing(cluster), step)
-
-    class Failing:
-        def __init__(self, cluster):
-            self.cluster = cluster
-
-        def rollout(self, workload):
-            status = self.cluster.rollout(workload)
-            return replace(status, phase=RolloutPhase.FAILED, reason="The disk is full.")
-
-        def wait(self, workload, *, since, seconds):
-            return self.rollout(workload)
-
-    with pytest.MonkeyPatch.context() as patched:
-        patched.setattr(ImagePlacement, "_settle", worn_out)
-        patched.setattr(pace, "GRACE_BACK", 0)
-        deployment = run(change_request)
-    assert "api could not be put back: The disk is full." in deployment.reason
-    assert runs_in(bundle.staging.pk).doubts
 
 
 # ── when the cluster says nothing any more in the middle ─────────────────────────────────────────

@@ -3,9 +3,9 @@
 import pytest
 
 from deployments.actions.claim import claim
-from deployments.carry_out import carry_out
 from deployments.executors.work import Work
 from deployments.models import Deployment
+from devkit.foreground import deploy_and_wait
 from tests.deployments.ground import abandon, run
 
 
@@ -31,7 +31,7 @@ def test_a_worker_that_fell_asleep_after_it_began_a_step_does_not_touch_the_clus
 
     with monkeypatch.context() as patched:
         patched.setattr(Work, "begin", begin_and_fall_asleep)
-        carry_out(change_request.number, worker="celery@asleep")
+        deploy_and_wait(change_request.number, worker="celery@asleep")
     assert seen == [api.workload().generation], "nothing was applied after it lost the lease"
     assert (seen[0] == before) == (verb == "apply")
     assert Deployment.objects.first().worker == "celery@awake"

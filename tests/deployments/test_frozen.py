@@ -2,8 +2,8 @@
 
 import pytest
 
-from deployments.carry_out import carry_out
 from deployments.executors.work import Work
+from devkit.foreground import deploy_and_wait
 from releases.actions.set_period import set_period
 from tests import factories
 from tests.deployments.ground import run, steps_of
@@ -25,7 +25,7 @@ def test_what_is_under_way_when_a_freeze_begins(payments, api, monkeypatch, unde
             set_period("freeze", **about, under_way=under_way, by=factories.person("priya"))
 
     monkeypatch.setattr(Work, "begin", freeze_it_meanwhile)
-    carry_out(change_request.number, worker="celery@one")
+    deploy_and_wait(change_request.number, worker="celery@one")
     change_request.refresh_from_db()
     deployment = change_request.deployments.get()
     assert change_request.state == state

@@ -19,6 +19,7 @@ from deployments.executors.work import LeaseLost, lease_end
 from deployments.models import Deployment, StepVerb
 from deployments.queue import forgotten
 from deployments.tasks import sweep
+from devkit.foreground import deploy_and_wait
 from releases.actions.withdraw import withdraw
 from releases.models import ChangeRequest
 from releases.queue import CARRY_OUT
@@ -31,8 +32,8 @@ def nudged(monkeypatch):
     """The change requests that workers were told of."""
     told = []
 
-    def send(task, key, expires):
-        if task == CARRY_OUT:
+    def send(task, key, expires, eta=None):
+        if task == CARRY_OUT and eta is None:
             told.append(key)
 
     monkeypatch.setattr("catalog.nudges._send", send)
@@ -276,7 +277,7 @@ def test_two_workers_take_the_same_request_and_one_carries_it_out(shared_ground,
     change_request = shared_ground.request(version)
     together(
         *(
-            lambda name=name: carry_out(change_request.number, worker=name)
+            lambda name=name: deploy_and_wait(change_request.number, worker=name)
             for name in ("celery@one", "celery@two", "celery@three", "celery@four")
         )
     )

@@ -34,7 +34,6 @@ def nodes_say(monkeypatch, api):
         nodes = Nodes(api.port, looks=looks, **otherwise)
         monkeypatch.setattr(executor, "cluster_of", lambda target: nodes)
 
-    monkeypatch.setattr(images, "PAUSE", 0.01)
     return say
 
 

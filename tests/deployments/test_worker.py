@@ -51,6 +51,25 @@ def is_applied() -> bool:
     return Event.objects.filter(type="deployments.applied").exists()
 
 
+def kill_during_a_turn(worker, api) -> None:
+    """Kill the worker while it holds the lease: the cluster hangs, so the turn cannot end."""
+    api.fault("hang", method="GET")
+    leased = Deployment.objects.unfinished().exclude(lease_holder="")
+
+    def is_frozen_in_a_turn():
+        sweep()
+        if leased.exists():
+            os.killpg(worker.alive[0].pid, signal.SIGSTOP)
+            if leased.exists():
+                return True
+            os.killpg(worker.alive[0].pid, signal.SIGCONT)
+        return False
+
+    wait_for(is_frozen_in_a_turn)
+    worker.kill()
+    api.lift()
+
+
 def test_a_queued_request_is_carried_out_by_its_nudge(live_worker, payments, api):
     version = payments.version()
     change_request = payments.request(version)
@@ -65,7 +84,7 @@ def test_a_worker_killed_between_apply_and_verify_is_followed_by_another(
     version = payments.version()
     change_request = payments.request(version)
     wait_for(is_applied)
-    live_worker.kill()
+    kill_during_a_turn(live_worker, api)
     api.pause(paused=False)
     live_worker.start()
     swept_until(change_request, "deployed")
@@ -107,7 +126,7 @@ def test_a_worker_killed_in_the_middle_of_a_canary_is_followed_by_one_that_promo
     change_request = bundled.request(image, model)
     held = DeploymentStep.objects.filter(verb="shift", sentence__startswith="10 % of the requests")
     wait_for(lambda: held.filter(deployment__change_request=change_request.number).exists())
-    live_worker.kill()
+    kill_during_a_turn(live_worker, api)
     live_worker.start()
     swept_until(change_request, "deployed")
     assert ended_once(change_request).count("deployments.shifted") == 2
@@ -124,7 +143,7 @@ def test_a_worker_killed_in_the_middle_of_a_bundle_is_followed_by_one_that_ends_
     change_request = bundled.request(image, model)
     told = Event.objects.filter(stream=f"change-request/{change_request.number}")
     wait_for(lambda: told.filter(type="deployments.applied").count() == 2)
-    live_worker.kill()
+    kill_during_a_turn(live_worker, api)
     api.pause(paused=False)
     live_worker.start()
     swept_until(change_request, "deployed")

@@ -96,7 +96,9 @@ def test_killed_between_apply_and_verify_again_and_again(house, firm, almost):
     sign(firm, number, digest)
     firm.until(lambda: house.rows.events(number).count("deployments.applied") == 2)
     for killed in (1, 2):
-        house.kill("worker")
+        firm.fault("slow", method="GET", delay=0.3)  # between two turns, no worker holds the lease
+        kill_when(house, firm, number, lambda: True)
+        firm.lift()
         house.start("worker")
         firm.until(
             lambda n=killed: (

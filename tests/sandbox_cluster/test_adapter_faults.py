@@ -12,12 +12,13 @@ from deployments.clients.cluster import (
     ClusterRefused,
     ClusterUnavailable,
     RolloutPhase,
+    StuckPod,
     Workload,
 )
 from deployments.clients.connection import ClusterConnection, open_client
 from deployments.clients.kubernetes import KubernetesCluster
 from devkit.sandbox_cluster import images, verbs
-from tests.sandbox_cluster.support import DIGEST, IMAGE, OTHER, deployment
+from tests.sandbox_cluster.support import DIGEST, IMAGE, OTHER, deployment, eventually
 
 API = Workload("default", "api")
 AT_ONCE = timedelta(0)
@@ -44,7 +45,8 @@ def follow(cluster, patience=AT_ONCE):
     status = cluster.rollout(API, patience=patience)
     ends_at = time.monotonic() + 20
     while status.phase is RolloutPhase.PROGRESSING and time.monotonic() < ends_at:
-        status = cluster.wait(API, since=status.resource_version, seconds=0.3, patience=patience)
+        time.sleep(0.05)
+        status = cluster.rollout(API, patience=patience)
     return status
 
 
@@ -69,7 +71,7 @@ def test_a_cluster_that_does_not_answer_properly_is_unavailable(sandbox, fault):
         lambda: cluster.current(API),
         lambda: cluster.apply(API, {"main": IMAGE}, template={}),
         lambda: cluster.rollout(API),
-        lambda: cluster.wait(API, since="1", seconds=0.2),
+        lambda: cluster.delete_pod("default", StuckPod("api-0", "uid")),
         lambda: cluster.running_digests(API),
         lambda: cluster.list_workloads("default"),
     ):
@@ -130,7 +132,8 @@ def test_what_never_gets_ready_goes_on_until_the_deadline(sandbox, cluster, made
     sandbox.fault(kind="never_ready", digest=OTHER)
     cluster.apply(API, {"main": f"registry.example/shop/api@{OTHER}"})
     for _ in range(5):
-        status = cluster.wait(API, since=cluster.current(API).resource_version, seconds=0.1)
+        time.sleep(0.1)
+        status = cluster.rollout(API)
     assert status.phase is RolloutPhase.PROGRESSING
     assert "1 of 2 pods are replaced" in status.reason
 
@@ -143,29 +146,12 @@ def test_a_pod_that_runs_something_else_is_seen(sandbox, cluster, made):
     assert OTHER not in cluster.running_digests(API).digests_of("main")
 
 
-def test_a_wait_wakes_when_something_happens(sandbox, cluster, made):
-    status = cluster.rollout(API)
-    began = time.monotonic()
-    cluster.wait(API, since=status.resource_version, seconds=0.3)
-    assert time.monotonic() - began >= 0.2
-    cluster.apply(API, {"main": f"registry.example/shop/api@{OTHER}"})
-    began = time.monotonic()
-    cluster.wait(API, since=status.resource_version, seconds=5)
-    assert time.monotonic() - began < 2
-
-
-def test_a_wait_from_a_revision_long_gone_looks_at_once(sandbox, cluster, made):
-    sandbox.call("POST", "/sandbox/v1/compact")
-    began = time.monotonic()
-    assert cluster.wait(API, since="1", seconds=5).done
-    assert time.monotonic() - began < 2
-
-
 def test_a_paused_rollout_says_who_must_act(sandbox, cluster, made):
     path = "/apis/apps/v1/namespaces/default/deployments/api"
     sandbox.call("PATCH", path, {"spec": {"paused": True}}, verbs.MERGE_PATCH)
     cluster.apply(API, {"main": f"registry.example/shop/api@{OTHER}"})
-    status = cluster.wait(API, since=cluster.current(API).resource_version, seconds=0.5)
+    eventually(lambda: "paused" in cluster.rollout(API).reason)
+    status = cluster.rollout(API)
     assert status.phase is RolloutPhase.PROGRESSING
     assert "paused" in status.reason
 

@@ -1,10 +1,9 @@
 """Hold what a target asks for, for as long as it asks, before a change counts as arrived.
 
-Since when something holds is written down with the step, so that another worker goes on with it. Where that
-takes long, no worker waits.
+Since when something holds is written down with the step, so that another worker goes on with it. No worker
+waits between two probes.
 """
 
-import time
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -14,61 +13,57 @@ from django.utils import timezone
 from deployments.audit_events import DeploymentEvent
 from deployments.checks.kind import CHECK, WORD, Outcome, Wanted
 from deployments.checks.registry import known_checks, title_of
-from deployments.executors.port import DefiniteNo, Later
-from deployments.executors.work import Work
-from deployments.models import DeploymentStep, StepVerb
+from deployments.executors.port import DefiniteNo
+from deployments.executors.work import MIN_POLL_INTERVAL, Work
+from deployments.models import DeploymentStep, StepState, StepVerb
 from deployments.results import Result
 
-PAUSE: Final = 5.0
+PAUSE: Final = timedelta(seconds=5)
 PATIENCE: Final = timedelta(minutes=1)
 """For how long a check may be broken, or say nothing, before that counts: one bad look is no failure."""
 _LONG: Final = timedelta(seconds=30)
-"""Who has to wait for longer does something else meanwhile, and looks every so often."""
+"""A passing check with more time to go than this is probed less often."""
 _EVERY: Final = timedelta(seconds=10)
 _UNSEEN: Final = timedelta(minutes=2)
 """After so long without a look nobody knows that it held."""
 _HELD: Final = "held"
 
 
-def check(work: Work) -> Later | None:
-    """Look at each check until it has held long enough; return when to come back if that takes long.
+def check(work: Work) -> None:
+    """Probe each check once, and suspend the deployment until it has passed for long enough.
 
     Raises:
         DefiniteNo: it is broken, or nobody could tell; what ran before is then put back.
     """
     for step in work.open(StepVerb.VERIFY):
         if CHECK in step.record:
+            is_new, wanted = step.state == StepState.PENDING, step.record[CHECK]
             work.begin(step)
-            wanted = step.record[CHECK]
-            is_said = known_checks()[wanted["kind"]].is_said
-            later = _ask(work, step, wanted) if is_said else _hold(work, step, wanted)
-            if later is not None:
-                return later
-    return None
+            if is_new and "address" in wanted:
+                # In a turn of its own, a slow probe counts against its host and not the cluster.
+                work.suspend(step, "", interval=timedelta(0))
+            evaluate = _ask if known_checks()[wanted["kind"]].is_said else _hold
+            evaluate(work, step, wanted)
 
 
-def _hold(work: Work, step: DeploymentStep, wanted: Wanted) -> Later | None:
+def _hold(work: Work, step: DeploymentStep, wanted: Wanted) -> None:
     kind, name = known_checks()[wanted["kind"]], title_of(wanted)
     needed = timedelta(minutes=wanted.get("minutes", 0))
     patience = min(PATIENCE, timedelta(seconds=settings.CARRY_OUT_PATIENCE_SECONDS))
-    while True:
-        look = kind.look(wanted, work.deployment.environment, work.deployment.started_at)
-        now, holds = timezone.now(), look.outcome == Outcome.HOLDS
-        so_far = now - _since(work, step, now, holds=holds)
-        if holds and so_far >= needed:
-            break
-        if not holds and so_far >= patience:
-            unclear = look.outcome == Outcome.INCONCLUSIVE
-            said = "Nobody can tell whether it holds" if unclear else "It does not hold"
-            raise DefiniteNo(f"{name}: {said}. {look.sentence}")
-        if work.out_of_time:
-            raise DefiniteNo(f"{name} did not hold for {wanted.get('minutes', 0)} minutes in time.")
-        work.say(step, look.sentence)
-        if holds and needed - so_far > _LONG:
-            return Later(now + _EVERY)
-        time.sleep(min(PAUSE, max(0.1, patience.total_seconds() / 4)))
-    _done(work, step, name, look.sentence)
-    return None
+    look = kind.look(wanted, work.deployment.environment, work.deployment.started_at)
+    now, holds = timezone.now(), look.outcome == Outcome.HOLDS
+    remaining = (needed if holds else patience) - (now - _since(work, step, now, holds=holds))
+    if remaining <= timedelta(0):
+        if holds:
+            _done(work, step, name, look.sentence)
+            return
+        unclear = look.outcome == Outcome.INCONCLUSIVE
+        said = "Nobody can tell whether it holds" if unclear else "It does not hold"
+        raise DefiniteNo(f"{name}: {said}. {look.sentence}")
+    if work.out_of_time:
+        raise DefiniteNo(f"{name} did not hold for {wanted.get('minutes', 0)} minutes in time.")
+    interval = _EVERY if holds and remaining > _LONG else min(PAUSE, patience / 4)
+    work.suspend(step, look.sentence, interval=max(interval, MIN_POLL_INTERVAL), at_most=remaining)
 
 
 def _since(work: Work, step: DeploymentStep, now: datetime, *, holds: bool) -> datetime:
@@ -85,13 +80,13 @@ def _since(work: Work, step: DeploymentStep, now: datetime, *, holds: bool) -> d
     return now
 
 
-def _ask(work: Work, step: DeploymentStep, wanted: Wanted) -> Later | None:
+def _ask(work: Work, step: DeploymentStep, wanted: Wanted) -> None:
     """Wait for a person's word, until their time is over."""
     step.refresh_from_db(fields=["record"])
     word, name, now = step.record.get(WORD), title_of(wanted), timezone.now()
     if word == Result.SUCCEEDED:
         _done(work, step, name, "A person says that it is good.")
-        return None
+        return
     if word == Result.FAILED:
         raise DefiniteNo(f"{name}: A person says that it is not good.")
     until = (step.started_at or now) + timedelta(minutes=wanted["minutes"])
@@ -99,8 +94,8 @@ def _ask(work: Work, step: DeploymentStep, wanted: Wanted) -> Later | None:
         raise DefiniteNo(f"{name}: Nobody said in time that it is good.")
     limit = f"{until:%Y-%m-%d %H:%M} UTC"
     work.ask(step, DeploymentEvent.WORD_ASKED, check=name, until=limit)
-    work.say(step, f"Somebody has to say until {limit} whether it is good.")
-    return Later(min(until, now + _EVERY))
+    message = f"Somebody has to say until {limit} whether it is good."
+    work.suspend(step, message, interval=_EVERY, at_most=until - now)
 
 
 def _done(work: Work, step: DeploymentStep, name: str, said: str) -> None:

@@ -37,7 +37,6 @@ from deployments.executors.port import (
     Document,
     Done,
     Executor,
-    Later,
     NoAnswer,
     PlannedStep,
     Tested,
@@ -86,6 +85,9 @@ class KubernetesExecutor(Executor):
         """Images without a workload, models that KServe cannot load."""
         return list(dict.fromkeys(why_not(versions, target)))
 
+    def endpoint(self, target: Target) -> str:
+        return f"cluster:{target.cluster_id}"
+
     def test(self, target: Target, *, prepare: bool = False) -> Tested:
         """Ask for the cluster, the namespace, the rights and the workloads."""
         with _in_words_of_the_port():
@@ -117,7 +119,7 @@ class KubernetesExecutor(Executor):
         ]
         return [plan, *_steps_of(placements, in_parts=in_parts), *checks]
 
-    def advance(self, work: Work) -> Done | Later:
+    def advance(self, work: Work) -> Done:
         """Do what is not done yet."""
         with _in_words_of_the_port(work):
             planning.begin(work)
@@ -129,13 +131,12 @@ class KubernetesExecutor(Executor):
             shifting.shift(work, cluster, placements)
             work.everything_is_rolled_out()
             verifying.verify(work, cluster, placements)
-            if (later := checking.check(work)) is not None:
-                return later
+            checking.check(work)
         return Done(verifying.summary(placements))
 
     def put_back(self, work: Work) -> list[str]:
         """Let every workload that was applied to run what it ran before."""
-        if not work.open(StepVerb.PUT_BACK):
+        if not any(step.verb == StepVerb.PUT_BACK for step in work.steps):
             return []  # nothing was applied, perhaps since the release does not fit the target at all
         with _in_words_of_the_port(work):
             return putting_back.put_back(work, cluster_of(work.target), self._placements(work))

@@ -1,10 +1,9 @@
 """Images in the containers of a workload: applied by digest, compared pod by pod."""
 
 import re
-import time
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from datetime import timedelta
+from functools import partial
 from typing import Any, Self
 
 from django.conf import settings
@@ -15,7 +14,6 @@ from deployments.clients.cluster import (
     ANNOTATION_RELEASE,
     FIELD_MANAGER,
     LABEL_MANAGED_BY,
-    ClusterRefused,
     RolloutStatus,
     RunningContainer,
     Workload,
@@ -23,14 +21,9 @@ from deployments.clients.cluster import (
 )
 from deployments.clients.kinds import KINDS
 from deployments.clients.serving import ServingCluster
-from deployments.executors.kubernetes.pace import (
-    PATIENCE_VERIFY,
-    PAUSE,
-    look_for,
-    may_settle,
-    steady,
-)
+from deployments.executors.kubernetes.pace import PATIENCE_VERIFY, patience, steady
 from deployments.executors.kubernetes.placement import Before, Marks
+from deployments.executors.kubernetes.rolling_out import delete_stuck_pods, require_restored
 from deployments.executors.port import DefiniteNo, NoAnswer
 from deployments.executors.work import Work
 from deployments.models import DeploymentStep
@@ -129,22 +122,9 @@ class ImagePlacement:
             template["minReadySeconds"] = settings.CARRY_OUT_STEADY_SECONDS
         return template
 
-    def watch(
-        self,
-        cluster: ServingCluster,
-        before: Before,
-        marks: Marks,
-        *,
-        since: str,
-        seconds: float,
-        patience: timedelta,
-    ) -> RolloutStatus:
-        """Look whether the new pods are ready."""
-        if not since:
-            return cluster.rollout(self.workload, patience=patience, steady=steady())
-        return cluster.wait(
-            self.workload, since=since, seconds=seconds, patience=patience, steady=steady()
-        )
+    def status(self, cluster: ServingCluster, before: Before, marks: Marks) -> RolloutStatus:
+        """Read whether the new pods are ready."""
+        return cluster.rollout(self.workload, patience=patience(), steady=steady())
 
     # ── comparing ────────────────────────────────────────────────────────────────────────────────
 
@@ -152,26 +132,21 @@ class ImagePlacement:
         """Hold the digest that each running pod reports against the approved one."""
         if not KINDS[self.workload.kind].runs_always:
             return self._compare_what_it_was_told(cluster)
-        patient_until = time.monotonic() + PATIENCE_VERIFY
-        while True:
-            containers = self._bound(cluster)
-            if not containers:
-                raise DefiniteNo(
-                    f"No pod of {self.workload} runs, so nothing can be compared with what was "
-                    "approved. Scale it to at least one replica."
-                )
-            self._refuse_others([each for each in containers if each.new])
-            leaving = [each for each in containers if not each.new]
-            silent = [each for each in containers if each.new and not self._is_approved(each)]
-            if not leaving and not silent:
-                return len({each.pod for each in containers})
-            if time.monotonic() > patient_until:
-                self._refuse_others(leaving)
-                raise NoAnswer(
-                    f"The cluster does not say which image {_pods(silent or leaving)} run."
-                )
-            work.say(step, f"Waiting for {_pods(leaving or silent)}.")
-            time.sleep(PAUSE)
+        containers = self._bound(cluster)
+        if not containers:
+            raise DefiniteNo(
+                f"No pod of {self.workload} runs, so nothing can be compared with what was "
+                "approved. Scale it to at least one replica."
+            )
+        self._refuse_others([each for each in containers if each.new])
+        leaving = [each for each in containers if not each.new]
+        silent = [each for each in containers if each.new and not self._is_approved(each)]
+        if leaving or silent:
+            if work.time_since(step, "waiting_since").total_seconds() <= PATIENCE_VERIFY:
+                work.suspend(step, f"Waiting for {_pods(leaving or silent)}.")
+            self._refuse_others(leaving)
+            raise NoAnswer(f"The cluster does not say which image {_pods(silent or leaving)} run.")
+        return len({each.pod for each in containers})
 
     def _compare_what_it_was_told(self, cluster: ServingCluster) -> int:
         """Between its runs a CronJob has no pods: what the next one takes is compared."""
@@ -216,8 +191,8 @@ class ImagePlacement:
         if not before["exists"] and not cluster.current(self.workload).exists:
             return "no pods, as before", "It was never made."
         images = {container: before["images"].get(container) for container in self.images}
-        work.confirm()
-        cluster.apply(
+        apply = partial(
+            cluster.apply,
             self.workload,
             self.images if not before["exists"] else images,
             security=before.get("security"),
@@ -232,17 +207,10 @@ class ImagePlacement:
             restore=True,
         )
         words = ", ".join(sorted(images.values())) if before["exists"] else "no pods, as before"
-        return words, self._settle(work, cluster, step)
-
-    def _settle(self, work: Work, cluster: ServingCluster, step: DeploymentStep) -> str:
-        began = time.monotonic()
+        waited = work.change_once(step, "restored_at", apply)
         status = cluster.rollout(self.workload)
-        while may_settle(status, began=began):
-            work.say(step, status.reason)
-            status = cluster.wait(self.workload, since=status.resource_version, seconds=look_for())
-        if status.failed:
-            raise ClusterRefused(status.reason)
-        return status.reason
+        delete_stuck_pods(work, cluster, step, self.workload, status)
+        return words, require_restored(work, step, status, waited)
 
 
 def _is_to_be_kept(state: WorkloadState) -> bool:

@@ -1,12 +1,11 @@
 """A model in a KServe InferenceService: planned, tried beside what serves, promoted, compared, put back."""
 
-import time
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta
-from typing import Any, Self
+from typing import Self
 
-from deployments.clients.cluster import ClusterRefused, RolloutStatus, Workload
+from deployments.clients.cluster import RolloutStatus, Workload
 from deployments.clients.serving import (
     ANNOTATION_MODEL_DIGEST,
     Predictor,
@@ -16,8 +15,9 @@ from deployments.clients.serving import (
     ServingPod,
     ServingState,
 )
-from deployments.executors.kubernetes.pace import PATIENCE_VERIFY, PAUSE, look_for, may_settle
+from deployments.executors.kubernetes.pace import PATIENCE_VERIFY, patience
 from deployments.executors.kubernetes.placement import Before, Marks
+from deployments.executors.kubernetes.rolling_out import require_restored
 from deployments.executors.port import DefiniteNo
 from deployments.executors.work import Work
 from deployments.models import DeploymentStep
@@ -150,32 +150,19 @@ class ModelPlacement:
 
     # ── watching ─────────────────────────────────────────────────────────────────────────────────
 
-    def watch(
-        self,
-        cluster: ServingCluster,
-        before: Before,
-        marks: Marks,
-        *,
-        since: str,
-        seconds: float,
-        patience: timedelta,
-    ) -> RolloutStatus:
-        """Look whether the model is loaded."""
-        return _look(
-            cluster,
-            self.workload,
-            self.wanted(before, marks),
-            beside=before["canary"],
-            since=since,
-            seconds=seconds,
-            patience=patience,
+    def status(self, cluster: ServingCluster, before: Before, marks: Marks) -> RolloutStatus:
+        """Read whether the model is loaded."""
+        return cluster.serving_rollout(
+            self.workload, self.wanted(before, marks), beside=before["canary"], patience=patience()
         )
 
-    def watch_promoted(
-        self, cluster: ServingCluster, before: Before, marks: Marks, **how: Any
+    def promotion_status(
+        self, cluster: ServingCluster, before: Before, marks: Marks
     ) -> RolloutStatus:
-        """Look whether the model serves alone."""
-        return _look(cluster, self.workload, self.wanted(before, marks), beside=False, **how)
+        """Read whether the model serves alone."""
+        return cluster.serving_rollout(
+            self.workload, self.wanted(before, marks), patience=patience()
+        )
 
     def gets(self, cluster: ServingCluster, before: Before, marks: Marks) -> int | None:
         """Return the new model's part of the traffic, as the cluster says."""
@@ -185,19 +172,16 @@ class ModelPlacement:
 
     def compare(self, work: Work, cluster: ServingCluster, step: DeploymentStep) -> int:
         """Hold the model that each serving pod was told to load against the approved one."""
-        patient_until = time.monotonic() + PATIENCE_VERIFY
-        while True:
-            served = cluster.served(self.workload)
-            staying = [each for each in served.pods if not each.terminating]
-            right = [each for each in staying if self._is_approved(each)]
-            others = [each for each in staying if each not in right]
-            if right and not others and not served.elsewhere:
-                return len(right)
-            if time.monotonic() > patient_until:
-                raise self._no(others, served.elsewhere)
-            waits_for = ", ".join(sorted(each.pod for each in others)) or "a pod that serves"
-            work.say(step, f"Waiting for {served.elsewhere[0] if served.elsewhere else waits_for}.")
-            time.sleep(PAUSE)
+        served = cluster.served(self.workload)
+        staying = [each for each in served.pods if not each.terminating]
+        right = [each for each in staying if self._is_approved(each)]
+        others = [each for each in staying if each not in right]
+        if right and not others and not served.elsewhere:
+            return len(right)
+        if work.time_since(step, "waiting_since").total_seconds() <= PATIENCE_VERIFY:
+            pods = ", ".join(sorted(each.pod for each in others)) or "a pod that serves"
+            work.suspend(step, f"Waiting for {served.elsewhere[0] if served.elsewhere else pods}.")
+        raise self._no(others, served.elsewhere)
 
     def _is_approved(self, pod: ServingPod) -> bool:
         return (pod.storage_uri, pod.digest) == (self.storage_uri, self.digest)
@@ -224,67 +208,44 @@ class ModelPlacement:
         """Let the model that served before serve again; a service made for this is stopped."""
         state = cluster.serving(self.workload)
         mode = state.mode if state.exists else self.mode
-        work.confirm()
         if not before["exists"]:
             if not state.exists:
                 return "no model, as before", "It was never made."
             never = Serving(self._predictor({}, name=""), mode, stopped=True)
+            work.confirm()
             cluster.serve(self.workload, never, force=self.adopt)
             return "no model, as before", "It is stopped."
         former = Predictor(**before["predictor"])
-        serving = state.predictor or former
-        if mode is ServingMode.STANDARD and serving.name == former.name:
-            # It never gave its place up: what runs beside it goes, or its Deployment rolls back.
-            return former.storage_uri, self._settle(work, cluster, step, Serving(former, mode))
-        back = former if mode is ServingMode.KNATIVE else _renamed(former, serving)
-        if not (serving.is_same_model_as(back) and not state.canaries):
-            # First without traffic, and only then in the place of what serves now.
-            beside = Serving(serving, mode, back, percent=0)
-            self._settle(work, cluster, step, beside)
-            work.confirm()
+        if "serving" not in step.record:
+            # Later turns see the rollback's own changes, so they decide from this starting state.
+            serving = state.predictor or former
+            work.remember(step, serving=serving.as_json(), canaries=state.canaries)
+        serving, back = Predictor(**step.record["serving"]), former
+        # If the former model never gave up its place, applying it again is enough.
+        if mode is ServingMode.KNATIVE or serving.name != former.name:
+            back = former if mode is ServingMode.KNATIVE else _renamed(former, serving)
+            is_loaded = serving.is_same_model_as(back) and not step.record["canaries"]
+            if not is_loaded and "restored_at" not in step.record:
+                # First without traffic, and only then in the place of what serves now.
+                self._settle(work, cluster, step, Serving(serving, mode, back, percent=0))
         return former.storage_uri, self._settle(work, cluster, step, Serving(back, mode))
 
     def _settle(
         self, work: Work, cluster: ServingCluster, step: DeploymentStep, serving: Serving
     ) -> str:
-        """Apply it and wait until its model is loaded.
+        """Apply it once, and suspend the deployment until its model is loaded.
 
         Raises:
-            ClusterRefused: it does not come to that.
+            ClusterRefused: the model does not load, or not in time.
         """
-        cluster.serve(self.workload, serving, force=self.adopt)
         wanted, beside = serving.challenger or serving.predictor, serving.challenger is not None
-        began = time.monotonic()
+        waited = work.change_once(
+            step,
+            "preloaded_at" if beside else "restored_at",
+            lambda: cluster.serve(self.workload, serving, force=self.adopt),
+        )
         status = cluster.serving_rollout(self.workload, wanted, beside=beside)
-        while may_settle(status, began=began):
-            work.say(step, status.reason)
-            status = cluster.wait_for_serving(
-                self.workload,
-                wanted,
-                since=status.resource_version,
-                beside=beside,
-                seconds=look_for(),
-            )
-        if status.failed or (beside and not status.done):
-            raise ClusterRefused(status.reason)
-        return status.reason
-
-
-def _look(
-    cluster: ServingCluster,
-    workload: Workload,
-    wanted: Predictor,
-    *,
-    beside: bool,
-    since: str,
-    seconds: float,
-    patience: timedelta,
-) -> RolloutStatus:
-    if not since:
-        return cluster.serving_rollout(workload, wanted, beside=beside, patience=patience)
-    return cluster.wait_for_serving(
-        workload, wanted, since=since, beside=beside, seconds=seconds, patience=patience
-    )
+        return require_restored(work, step, status, waited)
 
 
 def _challenger_name(digest: str) -> str:

@@ -1,28 +1,18 @@
 """How long a carry-out waits for what."""
 
-import time
 from datetime import timedelta
 
 from django.conf import settings
 
-from deployments.clients.cluster import ClusterRefused, NotAllowed, RolloutStatus
+from deployments.clients.cluster import ClusterRefused, NotAllowed
 from deployments.executors.work import Work
 
-LONGEST_LOOK = 2.0
-"""Seconds that one look may be held open: a page is never further behind than that."""
 PATIENCE_VERIFY = 30
 """Seconds in which the last old pods may go and the nodes may report what the new ones run."""
-PATIENCE_BACK = 60
-"""Seconds in which a workload that was put back may settle; the deployment has failed either way."""
 GRACE_BACK = 5
-"""Seconds in which its status may still be that of what is taken away: a deadline that was exceeded is."""
-PAUSE = 0.5
-"""Seconds between two looks where nothing can be waited for."""
-
-
-def look_for() -> float:
-    """Return for how long one look may hold: short enough for the lease to be renewed in time."""
-    return min(LONGEST_LOOK, settings.CARRY_OUT_LEASE_SECONDS / 3)
+"""Seconds in which a restored workload may still report the failure of the release that it replaces."""
+MAX_ROLLBACK_SECONDS = 300
+"""Limits the wait for a restored workload, because the environment accepts no other change meanwhile."""
 
 
 def patience() -> timedelta:
@@ -42,13 +32,3 @@ def may_pass(work: Work, refusal: ClusterRefused) -> bool:
     that has just started, and to believe them would leave a cluster between two releases.
     """
     return isinstance(refusal, NotAllowed) and work.has_changed_something and not work.out_of_time
-
-
-def may_settle(status: RolloutStatus, *, began: float) -> bool:
-    """Return whether a workload that was put back may still come to another standing.
-
-    Args:
-        began: when it was put back, by the monotonic clock.
-    """
-    waited = time.monotonic() - began
-    return not status.done and waited < (GRACE_BACK if status.failed else PATIENCE_BACK)

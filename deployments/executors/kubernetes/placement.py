@@ -5,7 +5,6 @@ compared and put back is told by its placement.
 """
 
 from collections.abc import Sequence
-from datetime import timedelta
 from typing import Any, Protocol
 
 from deployments.clients.cluster import RolloutStatus, Workload
@@ -20,7 +19,7 @@ Marks = dict[str, str]
 
 
 class Placement(Protocol):
-    """One workload in a carry-out. Calls raise ``ClusterError``s and ``DefiniteNo``."""
+    """One workload in a carry-out. Calls raise ``ClusterError``s, ``DefiniteNo`` and ``Suspended``."""
 
     @property
     def workload(self) -> Workload:
@@ -53,17 +52,8 @@ class Placement(Protocol):
             DefiniteNo: the cluster takes it, but would refuse the pods.
         """
 
-    def watch(
-        self,
-        cluster: ServingCluster,
-        before: Before,
-        marks: Marks,
-        *,
-        since: str,
-        seconds: float,
-        patience: timedelta,
-    ) -> RolloutStatus:
-        """Look how far that is; hold until something changed after ``since``, if it is given."""
+    def status(self, cluster: ServingCluster, before: Before, marks: Marks) -> RolloutStatus:
+        """Read the progress of the rollout once."""
 
     def compare(self, work: Work, cluster: ServingCluster, step: DeploymentStep) -> int:
         """Hold what runs against what was approved, and return how many pods run it.

@@ -8,26 +8,29 @@ from deployments.clients.serving import ServingCluster
 from deployments.executors.kubernetes.pace import may_pass
 from deployments.executors.kubernetes.placement import Placement
 from deployments.executors.kubernetes.planning import before_of
-from deployments.executors.work import Work
-from deployments.models import StepVerb
+from deployments.executors.work import Suspended, Work
+from deployments.models import StepState, StepVerb
 
 
 def put_back(work: Work, cluster: ServingCluster, placements: Sequence[Placement]) -> list[str]:
-    """Put every workload back that was applied to, and say which could not be."""
+    """Put every workload back that was applied to, and say which could not be.
+
+    All workloads are restored at the same time, so a slow one does not keep the others on the failed release.
+    """
     by_name = {placement.name: placement for placement in placements}
     before = before_of(work)
-    refusals = []
+    resume_times = []
     for step in work.open(StepVerb.PUT_BACK):
         placement = by_name[step.workload]
         work.begin(step)
         try:
             words, outlook = placement.restore(work, cluster, step, before[placement.name])
+        except Suspended as suspended:
+            resume_times.append(suspended.resume_at)
         except ClusterRefused as refusal:
             if may_pass(work, refusal):
                 raise
-            sentence = f"{placement.name} could not be put back: {refusal.sentence}"
-            work.failed(step, sentence)
-            refusals.append(sentence)
+            work.failed(step, f"{placement.name} could not be put back: {refusal.sentence}")
         else:
             work.done(
                 step,
@@ -36,4 +39,10 @@ def put_back(work: Work, cluster: ServingCluster, placements: Sequence[Placement
                 workload=str(placement.workload),
                 images=words,
             )
-    return refusals
+    if resume_times:
+        raise Suspended(min(resume_times))
+    return [
+        step.sentence
+        for step in work.steps
+        if step.verb == StepVerb.PUT_BACK and step.state == StepState.FAILED
+    ]

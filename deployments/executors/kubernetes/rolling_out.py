@@ -1,21 +1,26 @@
 """Watch the cluster do it."""
 
 from collections.abc import Sequence
+from contextlib import suppress
+from datetime import timedelta
 
+from audit.record import record
+from catalog.models import the_portal
 from deployments.audit_events import DeploymentEvent
-from deployments.clients.cluster import RolloutStatus
+from deployments.clients.cluster import ClusterRefused, RolloutStatus, Workload
 from deployments.clients.serving import ServingCluster
+from deployments.executors.kubernetes import pace
 from deployments.executors.kubernetes.applying import marks_of
-from deployments.executors.kubernetes.pace import look_for, patience
-from deployments.executors.kubernetes.placement import Before, Placement
+from deployments.executors.kubernetes.placement import Placement
 from deployments.executors.kubernetes.planning import before_of
 from deployments.executors.port import DefiniteNo
-from deployments.executors.work import Work
+from deployments.executors.work import Work, poll_interval
 from deployments.models import DeploymentStep, StepVerb
+from releases.models import ChangeKind
 
 
 def roll_out(work: Work, cluster: ServingCluster, placements: Sequence[Placement]) -> None:
-    """Wait until every workload's new pods are ready.
+    """Complete the step of each workload whose new pods are ready, and suspend at the first other one.
 
     Raises:
         DefiniteNo: the cluster says that it will not come to that, or it took too long.
@@ -25,7 +30,11 @@ def roll_out(work: Work, cluster: ServingCluster, placements: Sequence[Placement
     for step in work.open(StepVerb.ROLL_OUT):
         placement = by_name[step.workload]
         work.begin(step)
-        status = _watch(work, cluster, step, placement, before[placement.name])
+        status = placement.status(cluster, before[placement.name], marks_of(work.change_request))
+        if work.change_request.kind == ChangeKind.ROLLBACK and not work.out_of_time:
+            with suppress(ClusterRefused):  # the step's message has the command for an operator
+                delete_stuck_pods(work, cluster, step, placement.workload, status)
+        require_rolled_out(work, step, placement, status)
         work.done(
             step,
             status.reason,
@@ -34,24 +43,69 @@ def roll_out(work: Work, cluster: ServingCluster, placements: Sequence[Placement
         )
 
 
-def _watch(
-    work: Work, cluster: ServingCluster, step: DeploymentStep, placement: Placement, before: Before
-) -> RolloutStatus:
-    since = ""
-    while True:
-        status = placement.watch(
-            cluster,
-            before,
-            marks_of(work.change_request),
-            since=since,
-            seconds=look_for(),
-            patience=patience(),
-        )
-        if status.done:
-            return status
+def require_rolled_out(
+    work: Work, step: DeploymentStep, placement: Placement, status: RolloutStatus
+) -> None:
+    """Return if the rollout is complete; otherwise fail or suspend the deployment."""
+    if not status.done:
         refuse_failed(work, placement, status)
-        work.say(step, status.reason)
-        since = status.resource_version
+        work.suspend(step, status.reason, at_most=status.steady_in)
+
+
+def require_restored(
+    work: Work, step: DeploymentStep, status: RolloutStatus, waited: timedelta
+) -> str:
+    """Return the cluster's message if a restored workload is completely rolled out; otherwise suspend.
+
+    Raises:
+        ClusterRefused: the previous version does not start, or not in time.
+    """
+    if status.done:
+        return status.reason
+    if status.failed and waited.total_seconds() >= pace.GRACE_BACK:
+        raise ClusterRefused(status.reason)
+    timeout = min(work.target.timeout_seconds, pace.MAX_ROLLBACK_SECONDS)
+    if waited.total_seconds() < timeout:
+        work.suspend(step, status.reason, interval=poll_interval(waited))
+    raise ClusterRefused(
+        f"The previous version was applied, but its rollout did not complete within {timeout} "
+        f"seconds. Last status: {status.reason}"
+    )
+
+
+def delete_stuck_pods(
+    work: Work,
+    cluster: ServingCluster,
+    step: DeploymentStep,
+    workload: Workload,
+    status: RolloutStatus,
+) -> None:
+    """During a rollback, delete the pods of the failed revision that a StatefulSet will not replace.
+
+    Each pod name is deleted at most once per step.
+
+    Raises:
+        ClusterRefused: the cluster denies it. The message has the command for an operator.
+    """
+    for pod in status.stuck_pods:
+        deleted = step.record.get("deleted_pods", [])
+        if pod.name in deleted:
+            continue
+        work.confirm()
+        try:
+            cluster.delete_pod(workload.namespace, pod)
+        except ClusterRefused as error:
+            raise ClusterRefused(f"{status.reason} {error.sentence}") from error
+        with work.leased() as deployment:
+            step.record = step.record | {"deleted_pods": [*deleted, pod.name]}
+            step.save(update_fields=["record"])
+            record(
+                DeploymentEvent.POD_DELETED,
+                subject=deployment,
+                by=the_portal(),
+                pod=pod.name,
+                workload=str(workload),
+            )
 
 
 def refuse_failed(work: Work, placement: Placement, status: RolloutStatus) -> None:

@@ -10,10 +10,10 @@ from deployments.audit_events import DeploymentEvent
 from deployments.clients.serving import ServingCluster
 from deployments.executors.kubernetes.applying import marks_of
 from deployments.executors.kubernetes.models import WAYS, ModelPlacement
-from deployments.executors.kubernetes.pace import look_for, patience
+from deployments.executors.kubernetes.pace import patience
 from deployments.executors.kubernetes.placement import Before, Placement
 from deployments.executors.kubernetes.planning import before_of
-from deployments.executors.kubernetes.rolling_out import refuse_failed
+from deployments.executors.kubernetes.rolling_out import refuse_failed, require_rolled_out
 from deployments.executors.port import DefiniteNo
 from deployments.executors.work import Work
 from deployments.models import DeploymentStep, StepVerb
@@ -24,7 +24,7 @@ _SINCE = "since"
 _WITHOUT = "without"
 """Since when the new model has been ready and has not had its part."""
 _SEEN = "seen"
-"""Until when somebody watched that it had; written as often as a lease is renewed."""
+"""When a worker last confirmed that it had."""
 
 
 def shift(work: Work, cluster: ServingCluster, placements: Sequence[Placement]) -> None:
@@ -49,21 +49,18 @@ def _one_part(
     work: Work, cluster: ServingCluster, step: DeploymentStep, model: ModelPlacement, before: Before
 ) -> None:
     percent, marks = int(step.record["percent"]), marks_of(work.change_request)
-    work.confirm()
-    model.shift(cluster, before, marks, percent)
-    since = ""
-    while True:
-        status = model.watch(
-            cluster, before, marks, since=since, seconds=look_for(), patience=patience()
-        )
-        gets = (model.gets(cluster, before, marks) or 0) if status.done else None
-        _note_since_when(work, step, serves=gets == percent)
-        if gets == percent and _is_held(step, model):
-            break
+    work.change_once(step, "shifted_at", lambda: model.shift(cluster, before, marks, percent))
+    status = model.status(cluster, before, marks)
+    gets = (model.gets(cluster, before, marks) or 0) if status.done else None
+    _note_since_when(work, step, serves=gets == percent)
+    if gets != percent or not _is_held(step, model):
         refuse_failed(work, model, status)
         _refuse_unsplit(work, step, gets=gets, percent=percent)
-        work.say(step, status.reason if gets is None else _sentence(gets, percent, model.hold))
-        since = status.resource_version
+        work.suspend(
+            step,
+            status.reason if gets is None else _sentence(gets, percent, model.hold),
+            at_most=_hold_remaining(step, model) if gets == percent else None,
+        )
     work.done(
         step,
         f"The new model answered {percent} % of the requests for {_seconds(model.hold)}.",
@@ -111,7 +108,7 @@ def _note_since_when(work: Work, step: DeploymentStep, *, serves: bool) -> None:
             work.remember(step, **{_SINCE: None})
     elif since is None or unwatched > lease:
         work.remember(step, **{_SINCE: now, _SEEN: now})
-    elif unwatched > lease / 3:
+    else:
         work.remember(step, **{_SEEN: now})
 
 
@@ -123,7 +120,11 @@ def _unwatched(step: DeploymentStep) -> timedelta:
 
 def _is_held(step: DeploymentStep, model: ModelPlacement) -> bool:
     """Return whether this part was held long enough, by whichever workers."""
-    return timezone.now() >= datetime.fromisoformat(step.record[_SINCE]) + model.hold
+    return _hold_remaining(step, model) <= timedelta(0)
+
+
+def _hold_remaining(step: DeploymentStep, model: ModelPlacement) -> timedelta:
+    return datetime.fromisoformat(step.record[_SINCE]) + model.hold - timezone.now()
 
 
 def _sentence(gets: int, percent: int, hold: timedelta) -> str:
@@ -139,18 +140,10 @@ def _seconds(hold: timedelta) -> str:
 def _promote(
     work: Work, cluster: ServingCluster, step: DeploymentStep, model: ModelPlacement, before: Before
 ) -> None:
-    marks, since = marks_of(work.change_request), ""
-    work.confirm()
-    model.promote(cluster, before, marks)
-    while True:
-        status = model.watch_promoted(
-            cluster, before, marks, since=since, seconds=look_for(), patience=patience()
-        )
-        if status.done:
-            break
-        refuse_failed(work, model, status)
-        work.say(step, status.reason)
-        since = status.resource_version
+    marks = marks_of(work.change_request)
+    work.change_once(step, "promoted_at", lambda: model.promote(cluster, before, marks))
+    status = model.promotion_status(cluster, before, marks)
+    require_rolled_out(work, step, model, status)
     work.done(
         step,
         status.reason,

@@ -75,6 +75,9 @@ class WebhookExecutor(Executor):
     def signed_in_words(self, signed: Mapping[str, Any]) -> str:
         return f"webhook {signed['url']}, revision {signed['revision']}"
 
+    def endpoint(self, target: Target) -> str:
+        return urlsplit(target.webhook_url).netloc
+
     def dry_run(self, change_request: ChangeRequest, target: Target) -> str:
         """Look whether the call could be made. It is not made: executors know no call without effect."""
         secret_of(target)

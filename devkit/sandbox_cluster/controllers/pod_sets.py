@@ -72,7 +72,9 @@ def _step(cluster: Cluster, owner: Object, revision: str) -> None:
                 labels=labels,
             )
             return
-        if not is_ready(pods[each]) and _label(pods[each], REVISION) == revision:
+        # With OrderedReady, any unready pod blocks the update, even one of an outdated revision.
+        is_ordered = spec["podManagementPolicy"] == "OrderedReady"
+        if not is_ready(pods[each]) and (is_ordered or _label(pods[each], REVISION) == revision):
             return
     surplus = sorted(set(pods) - set(wanted), key=lambda each: int(each.rpartition("-")[2]))
     rolling = spec["updateStrategy"]["type"] == "RollingUpdate"

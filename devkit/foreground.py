@@ -1,0 +1,17 @@
+"""Run a deployment in the current process, for the demo loader and tests, which have no worker."""
+
+import time
+
+from django.utils import timezone
+
+from deployments.carry_out import carry_out
+from deployments.executors.work import MAX_POLL_INTERVAL
+
+
+def deploy_and_wait(number: int, *, worker: str) -> None:
+    """Take turns until the deployment ends or waits for longer than a poll, such as for a person."""
+    while resume_at := carry_out(number, worker=worker):
+        delay = resume_at - timezone.now()
+        if delay > MAX_POLL_INTERVAL:
+            return
+        time.sleep(max(delay.total_seconds(), 0))
