@@ -1,12 +1,15 @@
 """What workers do for deployments: find, call, decide nothing."""
 
+from functools import partial
 from typing import Any
 
 from celery import shared_task
+from django.db.models import Q
 
 from audit.origin import Origin, coming_from
 from catalog.models import Environment
 from catalog.nudges import nudge as nudge_again
+from catalog.workers.outside_calls import call_outside
 from deployments.actions.give_up_waiting import give_up_waiting
 from deployments.actions.judge_what_runs import judge_what_runs
 from deployments.carry_out import carry_out as carry_out_change_request
@@ -21,6 +24,7 @@ from deployments.queue import (
     nudge,
     nudge_to_take_back,
 )
+from deployments.runner.endpoints import deployment_endpoint, target_endpoint
 from deployments.taking_back import take_back_what_failed
 from deployments.testing import TEST, answer_test
 from releases.queue import CARRY_OUT, DRY_RUN, JUDGE_VERSION, nudge_dry_run
@@ -29,22 +33,22 @@ from releases.queue import CARRY_OUT, DRY_RUN, JUDGE_VERSION, nudge_dry_run
 @shared_task(name=CARRY_OUT, bind=True, acks_late=True)
 def carry_out(self: Any, number: int) -> None:
     """Carry out a change request, or go on with one. A repeated or late message does no harm."""
-    with coming_from(Origin("worker", request_id=self.request.id or "")):
-        carry_out_change_request(number, worker=self.request.hostname or "worker")
+    turn = partial(carry_out_change_request, worker=self.request.hostname or "worker")
+    call_outside(deployment_endpoint(number), turn, number)
 
 
 @shared_task(name=DRY_RUN, soft_time_limit=90)
 def dry_run(number: int) -> None:
     """Ask a target whether it would take a change request, if that is due."""
-    with coming_from(Origin("worker")):
-        dry_run_of_change_request(number)
+    endpoint = target_endpoint(Q(environment__change_requests=number))
+    call_outside(endpoint, dry_run_of_change_request, number)
 
 
 @shared_task(name=TEST, soft_time_limit=90)
 def answer_target_test(target_id: int) -> None:
     """Test a target, if somebody wants to know."""
-    with coming_from(Origin("worker")):
-        answer_test(target_id)
+    # A test also probes the hosts of the target's checks, so it must not count against the target's limit.
+    call_outside(f"test:{target_endpoint(Q(pk=target_id))}", answer_test, target_id)
 
 
 @shared_task(name=TAKE_BACK, soft_time_limit=60)

@@ -1,0 +1,1 @@
+"""Infrastructure for Celery workers."""

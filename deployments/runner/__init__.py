@@ -1,0 +1,1 @@
+"""Scheduling of the work that deployments give to workers."""

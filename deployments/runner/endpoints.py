@@ -1,0 +1,31 @@
+"""Which outside system a task is about to call. A slow system delays only the tasks that need it."""
+
+from urllib.parse import urlsplit
+
+from django.db.models import Q
+
+from deployments.checks.kind import CHECK
+from deployments.executors.registry import executor_of
+from deployments.models import DeploymentStep, StepState, Target
+from deployments.queue import models_about_to_go
+
+
+def target_endpoint(condition: Q) -> str:
+    """Return the endpoint of the matching target; empty if there is none."""
+    target = Target.objects.filter(condition).first()
+    return executor_of(target).endpoint(target) if target else ""
+
+
+def deployment_endpoint(number: int) -> str:
+    """Return the endpoint of a change request's next turn: a model registry, a check's host or the target."""
+    running = DeploymentStep.objects.filter(
+        deployment__change_request=number, state=StepState.RUNNING
+    )
+    record = running.values_list("record", flat=True).first()
+    if record is None:
+        registry = models_about_to_go(number).values_list("model__registry_id", flat=True).first()
+        if registry is not None:
+            return f"registry:{registry}"
+    elif address := record.get(CHECK, {}).get("address"):
+        return str(urlsplit(address).netloc)
+    return target_endpoint(Q(environment__change_requests=number))
