@@ -25,7 +25,7 @@ _OF_THE_LOG = ("packs", "events", "log_writes", "peers", "sequencer", "verificat
 """They ask the database and the log's own processes, no web server; the packs before the log is filled."""
 QUESTIONS = (
     "verdict", "reads", "writes", "permissions", "pages", "calendar", "carry_out", "worker", "models",
-    "server", "watching", "messages", "replay", "gates", "readers",
+    "server", "watching", "messages", "replay", "gates", "rollouts", "readers",
     *_OF_THE_LOG,
 )  # fmt: skip
 _QUICKLY = (*QUESTIONS[:5], "events")
