@@ -4,6 +4,7 @@ from celery import shared_task
 
 from audit.origin import Origin, coming_from
 from catalog.models import the_portal
+from catalog.workers.outside_calls import call_outside
 from models_registry import last_look, retraining, work
 from models_registry.actions.expire_retraining import expire_retraining
 from models_registry.actions.forget_deliveries import forget_deliveries
@@ -23,47 +24,46 @@ from models_registry.queue import (
     nudge_sync,
 )
 
+REGISTRIES = "registries"
+"""All registries share one limit on background jobs, so they leave room for deployments."""
+
 
 @shared_task(name=SYNC)
 def sync(registry_id: int) -> None:
     """Compare everything in a registry. A repeated message does no harm: one worker holds the lease."""
-    with coming_from(Origin("worker")):
-        work.sync(registry_id)
+    call_outside(REGISTRIES, work.sync, registry_id)
 
 
 @shared_task(name=LOOK_AT_HINTS)
 def look_at_hints(registry_id: int) -> None:
     """Look at the models that webhooks named."""
-    with coming_from(Origin("worker")):
-        work.look_at_hints(registry_id)
+    call_outside(REGISTRIES, work.look_at_hints, registry_id)
 
 
 @shared_task(name=CONFIRM)
 def confirm(version_id: int) -> None:
     """Ask MLflow once more for a version that it had something else in the place of."""
-    with coming_from(Origin("worker")):
-        last_look.confirm(ModelVersion.objects.filter(pk=version_id))
+    call_outside(
+        REGISTRIES, lambda pk: last_look.confirm(ModelVersion.objects.filter(pk=pk)), version_id
+    )
 
 
 @shared_task(name=READ_FILES)
 def read_files(registry_id: int) -> None:
     """Complete the intake of versions whose digest is not known yet, a portion at a time."""
-    with coming_from(Origin("worker")):
-        work.read_some_files(registry_id)
+    call_outside(REGISTRIES, work.read_some_files, registry_id)
 
 
 @shared_task(name=SET_ALIASES)
 def set_aliases(registry_id: int) -> None:
     """Set aliases that verified deployments ordered."""
-    with coming_from(Origin("worker")):
-        work.set_waiting_aliases(registry_id)
+    call_outside(REGISTRIES, work.set_waiting_aliases, registry_id)
 
 
 @shared_task(name=SEE_TO_RETRAINING)
 def see_to_retraining(request_id: int) -> None:
     """See to a retraining request. A repeated message does no harm: one worker holds the lease."""
-    with coming_from(Origin("worker")):
-        retraining.see_to(request_id)
+    call_outside("retraining", retraining.see_to, request_id)
 
 
 @shared_task(name="models_registry.sweep_retraining", soft_time_limit=60)

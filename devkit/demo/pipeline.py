@@ -8,10 +8,10 @@ from typing import Any
 
 from catalog.actions.register_artifact_version import register_artifact_version
 from catalog.models import ArtifactKind, ArtifactVersion, Environment, Project, User
-from deployments.carry_out import carry_out
 from deployments.dry_run import dry_run
 from devkit.demo.cast import DOMAIN
 from devkit.demo.commits import commits_of
+from devkit.foreground import deploy_and_wait
 from models_registry.actions.confirm_version import settle_look
 from models_registry.models import ModelVersion
 from releases.actions.add_evidence import add_evidence
@@ -112,7 +112,7 @@ def deploy(
     request: ChangeRequest, expected: ChangeRequestState = ChangeRequestState.DEPLOYED
 ) -> None:
     """Carry it out here and now, and make sure that the story goes as told."""
-    carry_out(request.number, worker="worker")
+    deploy_and_wait(request.number, worker="worker")
     request.refresh_from_db()
     if request.state != expected:
         raise RuntimeError(f"The demo went astray: {request.label} is {request.state}.")

@@ -27,7 +27,7 @@ from audit.signer.keys import KeyFile
 from audit.signer.signing import Signer
 from audit.verify import gatehouse_verify as verifier
 from catalog.models import User
-from deployments.carry_out import carry_out
+from devkit.foreground import deploy_and_wait
 from releases.actions.reevaluate import reevaluate
 from releases.actions.unpin import unpin
 from releases.evaluation import evaluate
@@ -153,7 +153,7 @@ def test_what_waits_for_one_more_signature_is_carried_to_its_end(upgraded, clust
     )
     assert answer.status_code == 200, answer.content
     assert request.approvals.filter(voided_at=None).count() == before + 1
-    carry_out(request.number, worker="worker")
+    deploy_and_wait(request.number, worker="worker")
     request.refresh_from_db()
     assert request.state == "deployed"
 
@@ -162,10 +162,11 @@ def test_what_was_signed_and_scheduled_begins_at_its_hour(upgraded, cluster, mon
     request = ChangeRequest.objects.get(state="scheduled", reason="After the audit.")
     if upgraded.version != "5b7fbe4":  # since then a rollback pins its environment
         unpin(request.environment, reason="Fixed.", by=User.objects.get(username="priya"))
-    hour = request.not_before + timedelta(minutes=1)
-    monkeypatch.setattr(timezone, "now", lambda: hour)
+    now = timezone.now
+    offset = request.not_before + timedelta(minutes=1) - now()
+    monkeypatch.setattr(timezone, "now", lambda: now() + offset)
     reevaluate(request.number, by=User.objects.get(username="admin"))
-    carry_out(request.number, worker="worker")
+    deploy_and_wait(request.number, worker="worker")
     request.refresh_from_db()
     assert request.state == "deployed"
 
