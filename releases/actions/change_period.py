@@ -1,5 +1,6 @@
 """Change a freeze or a change window."""
 
+from collections.abc import Mapping
 from typing import Any
 
 from django.db import transaction
@@ -32,12 +33,18 @@ def change_period(period: Period, *, by: User, **wanted: Any) -> Period:
         require_scope([each.pk for each in wanted["projects"]], by)
     if period.lifted_at is not None:
         raise PeriodLifted(f"The {period} was lifted. Set a new one.")
+    edit_period(period, wanted, by=by)
+    return period
+
+
+def edit_period(period: Period, wanted: Mapping[str, Any], *, by: User) -> bool:
+    """Apply the edit and return whether anything changed. The caller has locked and authorized."""
     before, concerned, reason = facts_of(period), period.concerned, period.reason
     fill_in(period, wanted)
     after = facts_of(period)
     changed = {name: [before[name], after[name]] for name in after if before[name] != after[name]}
     if not changed and reason == period.reason:
-        return period
+        return False
     period.save()
     record(
         ReleaseEvent.PERIOD_CHANGED,
@@ -48,7 +55,7 @@ def change_period(period: Period, *, by: User, **wanted: Any) -> Period:
         changed=changed,
     )
     mark_for_evaluation(concerned | period.concerned if concerned and period.concerned else Q())
-    return period
+    return True
 
 
 def _in_words(changed: dict[str, list[Any]]) -> str:

@@ -68,15 +68,7 @@ class PeriodForm(forms.Form):
         )
         self.fields |= _scope(projects, everywhere=everywhere)
         if is_freeze:
-            self.fields["allows"] = forms.MultipleChoiceField(
-                label="Lets through",
-                choices=[
-                    (ChangeKind.ROLLBACK, "Rollbacks"),
-                    (ChangeKind.EMERGENCY, "Emergency changes"),
-                ],
-                required=False,
-                widget=forms.CheckboxSelectMultiple,
-            )
+            self.fields["allows"] = _exemptions()
             self.fields["under_way"] = forms.ChoiceField(
                 label="A change that has begun by then", choices=UnderWay.choices
             )
@@ -111,12 +103,7 @@ def first_values(period: Period | None = None, *, on: date | None = None) -> dic
     if period is None:
         starts = timezone.make_aware(datetime.combine(on, time())) if on else timezone.now()
         zone = timezone.get_current_timezone_name()
-        return {
-            "starts_at": starts,
-            "ends_at": starts + timedelta(days=1),
-            "time_zone": zone,
-            "allows": [ChangeKind.ROLLBACK],
-        }
+        return {"starts_at": starts, "ends_at": starts + timedelta(days=1), "time_zone": zone}
     known = {value for value, _ in REPEATS}
     there = {name: getattr(period, name) for name in _AS_THEY_ARE}
     rule = period.recurrence
@@ -181,7 +168,8 @@ class ImportForm(forms.Form):
 
     file = forms.FileField(
         label="The calendar",
-        help_text="An iCalendar file (.ics). Each event in it becomes a freeze.",
+        help_text="An iCalendar file (.ics). Each event in it becomes a freeze. Importing it again for the "
+        "same projects and tiers updates them.",
     )
 
     def __init__(
@@ -189,6 +177,17 @@ class ImportForm(forms.Form):
     ) -> None:
         super().__init__(data, files)
         self.fields |= _scope(projects, everywhere=everywhere)
+        self.fields["allows"] = _exemptions()
+
+
+def _exemptions() -> forms.Field:
+    return forms.MultipleChoiceField(
+        label="Exempt from the freeze",
+        choices=[(ChangeKind.ROLLBACK, "Rollbacks"), (ChangeKind.EMERGENCY, "Emergency changes")],
+        initial=[ChangeKind.ROLLBACK],
+        required=False,
+        widget=forms.CheckboxSelectMultiple,
+    )
 
 
 def _scope(projects: Iterable[Project], *, everywhere: bool) -> dict[str, forms.Field]:

@@ -34,6 +34,11 @@ _LABELS: Final = (
 _IDS: Final = ArrayField(models.BigIntegerField())
 
 
+def labels_sql(version_id: str) -> str:
+    """Return SQL for the array of the versions that share their reports with the one in this column."""
+    return f"{_LABELS}{version_id})"
+
+
 def is_about_content(versions: Iterable[int] | Parameter) -> models.Func:
     """Return the condition that a report is about one of the versions, or another label of its digest."""
     return models.Func(
@@ -63,7 +68,7 @@ class EvidenceQuerySet(models.QuerySet["Evidence"]):
 
     def with_labels(self) -> "EvidenceQuerySet":
         """Annotate ``labels``: the ids of all versions of the artifact that have the report's digest."""
-        template = f"{_LABELS}%(expressions)s)"
+        template = labels_sql("%(expressions)s")
         labels = models.Func(models.F("artifact_version"), template=template, output_field=_IDS)
         return cast("EvidenceQuerySet", self.annotate(labels=labels))
 

@@ -3,6 +3,7 @@
 from typing import Any
 
 from django.http import Http404, HttpRequest, HttpResponse
+from django.shortcuts import render
 from django.urls import reverse
 from django.utils import timezone
 
@@ -42,16 +43,23 @@ class ImportFreezes(FormPage):
             "cancel_url": reverse("releases:calendar"),
         }
 
-    def act(self, fields: dict[str, Any]) -> str:
-        """Take them."""
+    def act(self, fields: dict[str, Any]) -> HttpResponse:
+        """Import the file, and show what became of each event."""
         file = fields.pop("file")
-        taken = import_freezes(
+        result = import_freezes(
             file.read(LARGEST + 1),
             zone=timezone.get_current_timezone_name(),
             by=self.caller,
             **fields,
         )
-        return f"{len(taken)} {'freeze is' if len(taken) == 1 else 'freezes are'} set."
+        groups = [
+            ("Created", result.created),
+            ("Updated", result.updated),
+            ("Removed", result.removed),
+            ("Unchanged", result.unchanged),
+        ]
+        context = {"crumbs": [("Calendar", self.back())], "result": result, "groups": groups}
+        return render(self.request, "releases/calendar/import_result.html", context)
 
     def back(self) -> str:
         """Return the calendar."""

@@ -219,3 +219,17 @@ def test_a_file_that_is_no_calendar_is_refused(world, as_):
     wanted = {"file": file, "projects": [world.project.pk]}
     answer = as_("priya").post(reverse("releases:import-freezes"), wanted)
     assert answer.status_code == 422
+
+
+def test_import_page_lists_skipped_events(world, as_):
+    file = SimpleUploadedFile(
+        "holidays.ics", HOLIDAYS.replace(b"RRULE", b"STATUS:CANCELLED\nRRULE")
+    )
+    fields = {"file": file, "projects": [world.project.pk]}
+    response = as_("priya").post(reverse("releases:import-freezes"), fields)
+    assert "Skipped: The event is cancelled." in said(response)
+
+
+def test_freeze_forms_exempt_rollbacks_by_default(world, as_):
+    for name in ("releases:new-freeze", "releases:import-freezes"):
+        assert as_("priya").get(reverse(name)).context["form"]["allows"].value() == ["rollback"]

@@ -1,0 +1,92 @@
+"""Import freezes from an iCalendar file."""
+
+from typing import Any
+
+from rest_framework import serializers
+from rest_framework.parsers import MultiPartParser
+from rest_framework.request import Request
+from rest_framework.response import Response
+
+from catalog.api.describe import call
+from catalog.api.strict import Choice, StrictSerializer, Text
+from catalog.models import Tier
+from catalog.models import TokenScope as Scope
+from releases.actions.import_freezes import import_freezes
+from releases.api.periods import PeriodEndpoint
+from releases.calendar.from_ical import LARGEST
+from releases.calendar.periods import LET_THROUGH
+from releases.models import PeriodKind
+
+
+class FreezeImportSerializer(StrictSerializer):
+    """A calendar: as multipart with a ``file``, or as JSON with its text in ``calendar``."""
+
+    file = serializers.FileField(required=False)
+    calendar = Text(max_length=LARGEST, required=False)
+    time_zone = Text(
+        max_length=64,
+        default="UTC",
+        help_text="For all-day events and times without a zone, if the file has no X-WR-TIMEZONE.",
+    )
+    projects = serializers.ListField(child=Text(max_length=63), required=False, max_length=500)
+    tiers = serializers.ListField(child=Choice(Tier.choices), required=False)
+    environments = serializers.ListField(child=Text(max_length=63), required=False, max_length=500)
+    allows = serializers.ListField(child=Choice(list(map(str, LET_THROUGH))), required=False)
+
+    def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:
+        """Require exactly one of ``file`` and ``calendar``."""
+        if ("file" in attrs) == ("calendar" in attrs):
+            raise serializers.ValidationError(
+                {"file": ["Send either a multipart file or, as JSON, a calendar."]}
+            )
+        return attrs
+
+
+class ImportedFreezeSerializer(serializers.Serializer[Any]):
+    """A freeze that an event of the file matches."""
+
+    id = serializers.IntegerField()
+    name = serializers.CharField()
+    starts_at = serializers.DateTimeField()
+    ends_at = serializers.DateTimeField(allow_null=True)
+
+
+class SkippedEventSerializer(serializers.Serializer[Any]):
+    """An event that did not become a freeze."""
+
+    name = serializers.CharField()
+    starts_at = serializers.DateTimeField(allow_null=True)
+    reason = serializers.CharField()
+
+
+class FreezeImportResultSerializer(serializers.Serializer[Any]):
+    """What the import did."""
+
+    created = ImportedFreezeSerializer(many=True)
+    updated = ImportedFreezeSerializer(many=True)
+    unchanged = ImportedFreezeSerializer(many=True)
+    removed = ImportedFreezeSerializer(many=True)
+    skipped = SkippedEventSerializer(many=True)
+
+
+class FreezeImportView(PeriodEndpoint):
+    """``freezes/import/``."""
+
+    kind = PeriodKind.FREEZE
+    parser_classes = [*PeriodEndpoint.parser_classes, MultiPartParser]
+
+    @call(
+        "calendar",
+        "Import freezes from an iCalendar file",
+        name="freezes_import",
+        body=FreezeImportSerializer,
+        answer=FreezeImportResultSerializer,
+        scope=Scope.CHANGES,
+    )
+    def post(self, request: Request) -> Response:
+        """Events are matched by UID and scope. Needs the same permission as setting a freeze there."""
+        fields = self._with_projects(self.body(FreezeImportSerializer))
+        file = fields.pop("file", None)
+        content = file.read(LARGEST + 1) if file else fields.pop("calendar").encode()
+        result = import_freezes(content, zone=fields.pop("time_zone"), by=self.caller, **fields)
+        return Response(FreezeImportResultSerializer(result).data)
