@@ -32,12 +32,13 @@ from releases.models import (
     GateResult,
     ReleaseItem,
 )
+from releases.models.evidence import is_about_content
 from releases.outcomes import GateVerdict
 from releases.policy_document import ApprovalRule, Policy, Standard, UnknownAuthors
 from releases.present import Present
 from releases.quorum import Rule, could_ever_be_met
 from releases.standard_changes import StandardResult, judge_standard
-from releases.standing_reports import Reports
+from releases.standing_reports import Reports, group_by_version
 from releases.states import FINAL
 from releases.step import Step
 
@@ -52,7 +53,7 @@ _OF_ITEMS: Final = (
 _OF_RESULTS: Final = ("change_request_id", "item_id", "name", "outcome", "detail")
 _OF_REPORTS: Final = (
     "artifact_version_id", "release_id", "kind", "name", "named_by", "file_name", "outcome", "summary",
-    "facts", "remainder", "valid_until", "added_at", "signatures",
+    "facts", "remainder", "valid_until", "added_at", "signatures", "spans_labels",
 )  # fmt: skip
 
 
@@ -186,14 +187,15 @@ def _reports(
     found: dict[tuple[str, int, str], list[Evidence]] = defaultdict(list)
     if not kinds:
         return found
-    about = Q(artifact_version__in=versions) | Q(release__in=releases)
-    rows = Evidence.objects.filter(about, kind__in=kinds).only(*_OF_REPORTS)
+    about = Q(is_about_content(versions)) | Q(release__in=releases)
+    rows = Evidence.objects.with_labels().filter(about, kind__in=kinds).only(*_OF_REPORTS)
     rows = rows.annotate(
         replaced_at=F("replaced_by__added_at"), is_manual=Q(added_by__kind=UserKind.PERSON)
     )
-    for row in rows.order_by("pk"):
-        key = ("version", row.artifact_version_id) if row.artifact_version_id else None
-        found[*(key or ("release", row.release_id or 0)), row.kind].append(row)
+    for (version, kind), reports in group_by_version(rows.order_by("pk")).items():
+        for row in reports:
+            key = ("version", version) if version else ("release", row.release_id or 0)
+            found[*key, kind].append(row)
     return found
 
 

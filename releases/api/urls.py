@@ -42,6 +42,7 @@ from releases.api.evidence import (
     ReleaseEvidenceView,
     VersionEvidenceView,
 )
+from releases.api.freeze_import import FreezeImportView
 from releases.api.freezes import FreezesView, FreezeView, LiftFreezeView
 from releases.api.kinds import KindsView
 from releases.api.locks import LockView, UnlockView
@@ -79,6 +80,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("calendar/", CalendarView.as_view()),
     path("calendar.ics", CalendarFileView.as_view()),
     path("freezes/", FreezesView.as_view()),
+    path("freezes/import/", FreezeImportView.as_view()),
     path("freezes/<int:pk>/", FreezeView.as_view()),
     path("freezes/<int:pk>/lift/", LiftFreezeView.as_view()),
     path("change-windows/", ChangeWindowsView.as_view()),

@@ -422,6 +422,7 @@ api/v1/deliveries/<int:pk>/send-again/
 api/v1/delivery/
 api/v1/deployments/
 api/v1/freezes/
+api/v1/freezes/import/
 api/v1/findings/
 api/v1/me/
 api/v1/me/tokens/

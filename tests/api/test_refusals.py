@@ -282,6 +282,7 @@ IN_PROJECT = {
 }
 OF_THE_PORTAL = {
     "change_windows_set": ("POST", "change-windows/", PERIOD),
+    "freezes_import": ("POST", "freezes/import/", {"calendar": "x", "projects": ["payments"]}),
     "freezes_set": ("POST", "freezes/", PERIOD),
     "evidence_kinds_save": (
         "POST",

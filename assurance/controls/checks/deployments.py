@@ -11,6 +11,7 @@ from assurance.controls.checks.log import IN_PERIOD, IN_PROJECTS
 from assurance.in_environment import IN_ENVIRONMENT
 from assurance.rules import approved_first, emergency_reviewed, own_change, production_approved
 from deployments.status.verification import MODEL_VERIFICATION_SQL
+from releases.models.evidence import labels_sql
 from releases.outcomes import GateVerdict
 
 # Editing the tier before or after a deployment must not take it out of the production checks.
@@ -59,7 +60,7 @@ FROM changes c JOIN releases_gateresult g ON g.change_request_id = c.number
 GROUP BY c.about, c.key, c.label, c.at
 """
 
-_EVIDENCE: Final = """
+_EVIDENCE: Final = f"""
 SELECT c.about, c.key AS id, c.label, c.at, bool_and(e.found) AS holds,
     'Nobody reported anything about ' || coalesce(min(a.name) FILTER (WHERE NOT e.found), '') AS why,
     1::bigint AS cases
@@ -68,7 +69,8 @@ FROM changes c
     JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
     JOIN catalog_artifact a ON a.id = v.artifact_id
     CROSS JOIN LATERAL (SELECT EXISTS (SELECT FROM releases_evidence r
-        WHERE (r.artifact_version_id = v.id OR r.release_id = c.release_id) AND r.added_at <= c.at)) e (found)
+        WHERE (r.artifact_version_id = ANY ({labels_sql("v.id")}) OR r.release_id = c.release_id)
+            AND r.added_at <= c.at)) e (found)
 GROUP BY c.about, c.key, c.label, c.at
 """
 
@@ -134,9 +136,10 @@ SELECT m.about, m.key AS id, m.label, m.at,
 FROM models m
 """
 
-_MEASURED: Final = """
+_MEASURED: Final = f"""
 SELECT m.about, m.key AS id, m.label, m.at,
-    EXISTS (SELECT FROM releases_evidence e WHERE e.artifact_version_id = m.version_id
+    EXISTS (SELECT FROM releases_evidence e
+        WHERE e.artifact_version_id = ANY ({labels_sql("m.version_id")})
         AND e.kind = 'metrics' AND e.outcome = 'pass' AND e.added_at <= m.at) AS holds,
     m.model || ' was put there without measured metrics.' AS why, 1::bigint AS cases
 FROM models m
@@ -154,12 +157,12 @@ SELECT m.about, m.key AS id, m.label, m.at,
 FROM models m
 """
 
-_DATA_NAMED: Final = """
+_DATA_NAMED: Final = f"""
 SELECT m.about, m.key AS id, m.label, m.at,
     EXISTS (SELECT FROM models_registry_modelversion v WHERE v.artifact_version_id = m.version_id
         AND jsonb_array_length(v.datasets) > 0)
     OR EXISTS (SELECT FROM releases_evidence e
-        WHERE (e.artifact_version_id = m.version_id OR e.release_id = m.release_id)
+        WHERE (e.artifact_version_id = ANY ({labels_sql("m.version_id")}) OR e.release_id = m.release_id)
         AND e.kind IN ('datasets', 'dvc') AND e.outcome IN ('pass', 'fail') AND e.added_at <= m.at) AS holds,
     'Neither its run nor a report names the data on which ' || m.model || ' was trained.' AS why,
     1::bigint AS cases

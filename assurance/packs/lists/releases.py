@@ -10,6 +10,7 @@ from assurance.in_environment import IN_ENVIRONMENT
 from assurance.packs.lists.log import SEALED
 from assurance.packs.population import Population, PopulationSource, Reconciliation
 from assurance.rules import approved_first, own_change
+from releases.models.evidence import labels_sql
 
 # A change keeps the name that its environment had when people signed.
 CHOSEN: Final = f"""
@@ -184,7 +185,7 @@ WITH {CHOSEN},
 about AS (
     SELECT DISTINCT release_id, NULL::bigint AS version_id FROM chosen
     UNION
-    SELECT NULL, i.artifact_version_id FROM chosen c
+    SELECT NULL, unnest({labels_sql("i.artifact_version_id")}) FROM chosen c
         JOIN releases_releaseitem i ON i.release_id = c.release_id
 )
 SELECT v.id AS evidence, p.slug AS project, v.kind, v.sha256, v.size, v.outcome, v.summary,
