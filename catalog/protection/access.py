@@ -71,11 +71,16 @@ def _describe_roles(memberships: Iterable[Membership]) -> list[str]:
 
 
 def review_role_grant(
-    membership: Membership, *, summary: str, details: Mapping[str, Any], grantees: Iterable[User]
+    membership: Membership,
+    *,
+    summary: str,
+    details: Mapping[str, Any],
+    grantees: Iterable[User],
+    also_affects: Iterable[Environment] = (),
 ) -> None:
     """Require a second person if the saved membership gives control over a protected environment."""
     role, limited_to = membership.role, list(membership.environments.all())
-    if affected := _affected_by_role(membership.project, role, limited_to):
+    if affected := [*_affected_by_role(membership.project, role, limited_to), *also_affects]:
         require_second_person(
             summary=summary,
             before={},
@@ -93,8 +98,12 @@ def review_role_grant(
 
 
 def review_delegate(delegation: Deputy) -> None:
-    """Require a second person if the delegated role gives control over a protected environment."""
+    """Require a second person if the delegate gains control over a protected environment.
+
+    Whichever role is delegated, a delegate can act for an approver whom a rule names in person or by team.
+    """
     absence, membership = delegation.absence, delegation.stands_for
+    approves_in = environment_ids_with(absence.person, Permission.APPROVE_CHANGE)
     review_role_grant(
         membership,
         summary=f"Name a delegate for the role {membership.role.slug} in {membership.project.slug}",
@@ -105,6 +114,7 @@ def review_delegate(delegation: Deputy) -> None:
             "until": in_utc(absence.ends_at),
         },
         grantees=[delegation.person, absence.person],
+        also_affects=membership.project.environments.protected().filter(pk__in=approves_in),
     )
 
 

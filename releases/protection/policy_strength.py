@@ -72,6 +72,7 @@ _GATE_FIELDS: Final = {
     "on_fail": _blocks,
     "on_inconclusive": _blocks,
     "max_age_hours": _shorter,
+    "require_ci": lambda new, old: bool(new) >= bool(old),
 }
 _RULE_FIELDS: Final = {
     "title": _cosmetic,

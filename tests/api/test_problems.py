@@ -4,6 +4,7 @@ import pytest
 from django.test import override_settings
 
 from catalog.errors import DomainError, InvalidInput, Unavailable
+from catalog.protection.errors import ApprovalRequired
 from portal.api.errors import STATUS_OF, status_of
 from portal.api.problems import every_error, problems
 
@@ -15,7 +16,8 @@ def test_every_domain_error_of_every_app_has_a_status():
     import deployments.errors  # noqa: F401, PLC0415 -- for its classes
     import releases.errors  # noqa: F401, PLC0415 -- for its classes
 
-    found = list(every_error())
+    assert status_of(ApprovalRequired) == 202
+    found = set(every_error()) - {ApprovalRequired}
     assert len(found) > 15
     for error in found:
         ours = issubclass(error, Unavailable)

@@ -8,13 +8,18 @@ from django.utils import timezone
 from catalog.actions.change_environment import change_environment
 from catalog.actions.change_project import change_project
 from catalog.actions.create_environment import create_environment
+from catalog.actions.decide_config_change import approve_config_change
+from catalog.actions.set_portal_permissions import set_portal_permissions
 from catalog.errors import NotPermitted
 from deployments.actions.rename_environment import rename_environment
 from deployments.actions.set_target import set_target
+from releases.actions.activate_baseline import activate_baseline
 from releases.actions.activate_policy import activate_policy
 from releases.actions.lift_period import lift_period
 from releases.actions.set_period import set_period
+from releases.baselines.scope import baselines_for
 from releases.calendar.environment_calendar import calendar_of
+from tests.catalog.protection.helpers import proposed
 from tests.catalog.protection.site import PRODUCTION
 from tests.support.callers import client_of
 
@@ -103,3 +108,42 @@ def test_new_environment_cannot_be_bound_to_frozen_workload(site):
     site.bind(side, "unrelated", by=site.oskar)
     with pytest.raises(NotPermitted, match="freeze Year end"):
         site.bind(side, "api", by=site.oskar)
+
+
+@pytest.mark.parametrize(
+    ("scope", "edit"),
+    [
+        (
+            {"tiers": ["production"]},
+            lambda site, by: change_environment(site.production, tier="staging", by=by),
+        ),
+        (
+            {"risk_tiers": ["high"]},
+            lambda site, by: change_project(site.project, risk_tier="critical", by=by),
+        ),
+    ],
+)
+def test_leaving_baseline_needs_two_policy_authors(site, scope, edit):
+    activate_baseline(site.policy(), **scope, by=site.admin)
+    with pytest.raises(NotPermitted, match="edit_policies"):
+        edit(site, site.oskar)
+    change = proposed(lambda: edit(site, site.admin))
+    with pytest.raises(NotPermitted, match="edit_policies"):
+        approve_config_change(change, by=site.ada)
+    author = set_portal_permissions(site.ada, permissions=["edit_policies"], by=site.admin)
+    assert approve_config_change(change, by=author).state == "applied"
+    site.project.refresh_from_db()
+    assert not baselines_for(site.production)
+
+
+def test_baseline_keeps_protection_on_for_everything_in_scope(site):
+    scope = {"tiers": ["production"], "risk_tiers": ["critical"]}
+    activate_baseline(site.policy(), **scope, require_protection=True, by=site.admin)
+    assert not site.production.protected
+
+    change_project(site.project, risk_tier="critical", by=site.otto)
+
+    assert site.production.protected
+    assert create_environment(site.project, name="eu", tier="production", by=site.otto).protected
+    assert change_environment(site.staging, tier="production", by=site.otto).protected
+    assert client_of(site.admin).patch(PRODUCTION, {"protected": False}).status_code == 409

@@ -93,6 +93,14 @@ def role_definition(site):
     return lambda: change_role(role, permissions=["view_project", "waive_gate"], by=site.admin)
 
 
+def delegate_of_named_approver(site):
+    name_delegate = site.delegation(
+        factories.member("vera", site.project), site.otto, by=site.admin
+    )
+    factories.member("vera", site.project, "security")
+    return name_delegate
+
+
 def reactivation(site):
     deactivate_person(site.sofia, by=site.admin)
     return lambda: reactivate_person(site.sofia, by=site.admin)
@@ -175,6 +183,7 @@ WEAKENING = {
             member_of_team_with_role,
             member_of_team_named_by_rule,
             role_definition,
+            delegate_of_named_approver,
             reactivation,
             identity_removed,
             identity_moved_to_bot,
@@ -241,6 +250,7 @@ def test_tightening_and_unrelated_changes_apply_at_once(site):
         ({}, {"gates": [GATE | {"max_age_hours": 24}]}),
         ({"approvals": [RULE]}, {"approvals": [RULE | {"required": 2}]}),
         ({"approvals": [RULE | {"users": ["tom"]}]}, {"approvals": [RULE]}),
+        ({}, {"gates": [GATE | {"require_ci": True}]}),
         ({"approvals": []}, {}),
         ({}, {"separation_of_duties": {"unknown_authors": "block"}}),
         ({}, {"requires": {"verified_in": ["staging"], "soak_hours": 2}}),
