@@ -8,12 +8,14 @@ from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime
+from functools import partial
 
 from catalog.models import Environment
 from deployments.running import runs_in
 from releases.authorship import Authors
 from releases.baselines.effective import evaluated_policy
-from releases.findings import findings_of
+from releases.duties.involvement import Involvement
+from releases.findings import findings_of, past_findings
 from releases.models import ChangeRequest
 from releases.outcomes import GateVerdict
 from releases.waiving import with_waivers
@@ -68,10 +70,12 @@ def _of_request(request: ChangeRequest, versions: set[int], at: datetime) -> Ite
     gates = [each for each in policy.gates if each.evidence and not each.compare]
     rows = request.release.items.filter(artifact_version__in=versions)
     items = list(rows.select_related("artifact_version__artifact").order_by("id"))
-    asked = findings_of(request, replace(policy, gates=tuple(gates)), items, _NOBODY, at)
+    policy = replace(policy, gates=tuple(gates))
+    asked = findings_of(request, policy, items, _NOBODY, at)
+    past = partial(past_findings, request, policy, items)
     said_before = {(each.name, each.item_id): each.outcome for each in request.gate_results.all()}
     titles = {each.name: each.title or each.name for each in gates}
-    for found in with_waivers(asked, request, {}, at):
+    for found in with_waivers(asked, request, Involvement(), at, past):
         if not found.lets_through and found.item is not None and found.evidence is not None:
             before = said_before.get((found.gate, found.item.pk))
             yield Closed(

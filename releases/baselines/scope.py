@@ -1,12 +1,16 @@
 """Which baselines apply to an environment, and what a user may see of them or waive."""
 
-from typing import NamedTuple
+from collections.abc import Iterable, Mapping
+from typing import Any, NamedTuple
 
+from django.contrib.postgres.expressions import ArraySubquery
 from django.db.models import Q
+from django.db.models.functions import JSONObject
 
 from catalog.errors import NotPermitted
 from catalog.models import Environment, Project, User
 from catalog.permissions import PortalPermission, allowed_portal
+from releases.baselines.selector import Selector
 from releases.models import BaselinePolicy
 from releases.models.baseline import BaselinePolicyQuerySet
 from releases.policy_document import is_baseline_name
@@ -15,6 +19,31 @@ from releases.policy_document import is_baseline_name
 def baselines_for(environment: Environment) -> list[BaselinePolicy]:
     """Return the active baselines that apply, reading tier and risk tier from the instance."""
     return [row for row in BaselinePolicy.objects.active() if row.applies_to(environment)]
+
+
+def baseline_summaries() -> ArraySubquery:
+    """Return an annotation with the active baselines, so that a page needs no separate query for them."""
+    summary = JSONObject(
+        name="policy_version__policy__name",
+        title="policy_version__policy__title",
+        version="policy_version__number",
+        tiers="tiers",
+        risk_tiers="risk_tiers",
+        project_ids="project_ids",
+    )
+    return ArraySubquery(BaselinePolicy.objects.active().values(summary=summary))
+
+
+def summaries_for(
+    environment: Environment, summaries: Iterable[Mapping[str, Any]]
+) -> list[Mapping[str, Any]]:
+    """Return the entries of `baseline_summaries` that apply to the environment."""
+    values = (environment.tier, environment.project.risk_tier, environment.project_id)
+    return [
+        row
+        for row in summaries
+        if Selector.of(row["tiers"], row["risk_tiers"], row["project_ids"]).matches(*values)
+    ]
 
 
 def require_permission_over_gate(gate: str, user: User) -> None:

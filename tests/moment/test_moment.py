@@ -295,12 +295,12 @@ def test_entries_of_no_project_are_shown_to_those_who_read_everything(world):
 
 def test_the_number_of_queries_is_that_of_an_empty_history(world, django_assert_num_queries):
     world.deployed()
-    with django_assert_num_queries(26):
+    with django_assert_num_queries(27):
         at(world)
     world.deployed(world.request(world.release(world.version(), world.version("worker"))))
     world.deployed()
     factories.member("dana", world.project, "release-manager")
-    with django_assert_num_queries(26):
+    with django_assert_num_queries(27):
         at(world)
 
 
