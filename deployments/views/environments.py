@@ -6,7 +6,7 @@ from typing import Any
 from urllib.parse import urlencode
 from zlib import crc32
 
-from django.db.models import Exists, OuterRef, QuerySet
+from django.db.models import Exists, FilteredRelation, OuterRef, Q, QuerySet
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect, render
 from django.urls import reverse
@@ -29,7 +29,7 @@ from releases.actions.lock_environment import lock_environment
 from releases.actions.unlock_environment import unlock_environment
 from releases.actions.unpin import unpin
 from releases.bars import is_barred
-from releases.baselines.scope import baselines_for
+from releases.baselines.scope import baseline_summaries, summaries_for
 from releases.calendar.environment_calendar import calendar_of
 from releases.forms.calendar import LockForm
 from releases.history import Timeline
@@ -90,7 +90,7 @@ class EnvironmentPage(EnvironmentPart):
             **self._held_by(may_lock=may_deploy),
             "policy": policy,
             "past": [self._attempt(each, targets) for each in past],
-            "baselines": baselines_for(environment),
+            "baselines": summaries_for(environment, environment.baselines),  # type: ignore[attr-defined]  # annotated
             "waiting": [row_of(each, ask=held_up_by(each), with_risk=False) for each in waiting],
             "may_submit": may_submit,
             "may_audit": self.permissions.may(Permission.VIEW_AUDIT),
@@ -140,7 +140,14 @@ class EnvironmentPage(EnvironmentPart):
             super()
             .environments()
             .select_related("target__cluster", "target__last_test")
-            .annotate(has_findings=Exists(found))
+            .annotate(
+                has_findings=Exists(found),
+                baselines=baseline_summaries(),
+                activation=FilteredRelation(
+                    "policy_activations", condition=Q(policy_activations__ended_at=None)
+                ),
+            )
+            .select_related("activation__policy_version__policy", "activation__activated_by")
         )
 
     @property
@@ -217,8 +224,7 @@ class EnvironmentPage(EnvironmentPart):
         return found
 
     def _policy(self) -> PolicyActivation | None:
-        activations = self.environment.policy_activations.filter(ended_at=None)
-        return activations.select_related("policy_version__policy", "activated_by").first()
+        return getattr(self.environment, "activation", None)
 
     def _past(self) -> "QuerySet[Deployment]":
         attempts = self.environment.deployments.select_related("change_request__release")
