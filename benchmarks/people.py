@@ -18,6 +18,7 @@ django.setup()
 
 from django.contrib.auth import BACKEND_SESSION_KEY, HASH_SESSION_KEY, SESSION_KEY  # noqa: E402 -- Django has to be set up first
 from django.contrib.sessions.backends.cached_db import SessionStore  # noqa: E402 -- Django has to be set up first
+from django.db import transaction  # noqa: E402 -- Django has to be set up first
 
 from benchmarks.data import projects  # noqa: E402 -- Django has to be set up first
 from catalog.grants import sync_grants  # noqa: E402 -- Django has to be set up first
@@ -92,7 +93,8 @@ def _projects() -> None:
     owner = os.environ["DATABASE_URL"].replace("//gatehouse_app@", "//postgres@")
     with psycopg.connect(owner) as superuser:
         superuser.execute(projects())
-    sync_grants(*Project.objects.filter(pk__gt=1000))
+    with transaction.atomic():
+        sync_grants(*Project.objects.filter(pk__gt=1000))
 
 
 def session_of(user: Any, store: Callable[[], Any] = SessionStore) -> str:

@@ -67,7 +67,7 @@ def test_restored_stateful_set_stays_stuck_until_the_failed_pod_is_deleted(clust
 
     cluster.delete_pod(workload.namespace, pod)
     eventually(lambda: cluster.rollout(workload).done, seconds=120)
-    with pytest.raises(ClusterUnavailable, match="Precondition failed"):
+    with pytest.raises(ClusterUnavailable, match="UID in the precondition"):
         cluster.delete_pod(workload.namespace, pod)  # the replacement has the same name
     containers = cluster.running_digests(workload).containers
     assert [(pod.image, pod.ready) for pod in containers] == [(BEFORE, True)] * 2
