@@ -24,8 +24,8 @@ from catalog.permissions import (
     Permission,
 )
 
-grants_changed: Final = Signal()
-"""Sent with ``project_ids`` inside the transaction that recomputed their grants."""
+access_removed: Final = Signal()
+"""Sent with ``project_ids`` inside the transaction in which someone lost a permission there."""
 
 ONLY_PEOPLE = frozenset(
     {
@@ -139,7 +139,7 @@ ON_ENVIRONMENTS: Final = Grants(
 
 
 def sync_grants(*projects: Project) -> None:
-    """Make the grants on these projects and their environments what the memberships say.
+    """Make the grants on these projects and their environments what the memberships say; two queries.
 
     Call it inside the action that changed a membership, a role, a team, an account or an environment, with
     the projects locked (``catalog.locking.locked_projects``): two at once could miss each other's change.
@@ -148,10 +148,13 @@ def sync_grants(*projects: Project) -> None:
         "projects": [project.pk for project in projects],
         "now": timezone.now(),
     }
+    removed = 0
     with connection.cursor() as cursor:
         for grants in (ON_PROJECTS, ON_ENVIRONMENTS):
             cursor.execute(grants.sync, {**grants.parameters, **moment})
-    grants_changed.send(sender=Project, project_ids=moment["projects"])
+            removed += cursor.rowcount
+    if removed:
+        access_removed.send(sender=Project, project_ids=moment["projects"])
     for project in projects:
         # Who may sign what is about to begin may have changed with it.
         nudge(REEVALUATE_PROJECT, project.pk)

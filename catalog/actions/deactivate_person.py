@@ -10,7 +10,7 @@ from audit.record import record
 from catalog.audit_events import CatalogEvent
 from catalog.authority import refuse_oneself, require_authority_over
 from catalog.errors import Conflict
-from catalog.grants import sync_grants
+from catalog.grants import access_removed, sync_grants
 from catalog.locking import locked, locked_projects
 from catalog.models import User
 from catalog.permissions import PortalPermission, require_portal
@@ -63,6 +63,8 @@ def _close(person: User, *, may_go_on: bool, by: User) -> None:
         revoked_at=timezone.now(), work_is_stopped=not may_go_on
     )
     sync_grants(*locked_projects(projects_of(person)))
+    if person.is_superuser:  # has access without any grant
+        access_removed.send(sender=User, project_ids=[])
     record(
         CatalogEvent.PERSON_DEACTIVATED,
         subject=person,

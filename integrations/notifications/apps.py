@@ -10,7 +10,7 @@ class NotificationsConfig(AppConfig):
 
     def ready(self) -> None:
         """Pause subscriptions in the transaction that removes a member."""
-        from catalog.grants import grants_changed  # noqa: PLC0415 -- needs the app registry
+        from catalog.grants import access_removed  # noqa: PLC0415 -- needs the app registry
         from integrations.notifications import pausing  # noqa: PLC0415 -- needs the app registry
 
-        grants_changed.connect(pausing.pause_after_grants_changed)
+        access_removed.connect(pausing.pause_after_access_removed)

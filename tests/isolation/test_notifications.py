@@ -115,6 +115,13 @@ def test_demoting_an_administrator_pauses_organization_wide_subscriptions(world)
     assert client_of(world.olga).get("/api/v1/deliveries/").json()["results"] == []
 
 
+def test_deactivating_an_administrator_pauses_their_subscriptions(world):
+    User.objects.filter(pk=world.olga.pk).update(is_superuser=True)
+    add_list(world, world.olga)
+    deactivate_person(world.olga, by=factories.admin())
+    assert Subscription.objects.get().paused_at
+
+
 def test_the_pause_follows_whoever_changed_the_address(world):
     lena = factories.member("lena", world.project, "project-admin")
     subscription = add_list(world, world.oskar)
