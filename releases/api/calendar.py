@@ -39,7 +39,7 @@ class PlannedSerializer(serializers.Serializer[Any]):
     projects = serializers.ListField(child=serializers.CharField(), source="period.projects")
     tiers = serializers.ListField(child=serializers.CharField(), source="period.tiers")
     environments = serializers.ListField(
-        child=serializers.CharField(), source="period.environment_names"
+        child=serializers.CharField(), source="period.visible_environments"
     )
 
 

@@ -31,7 +31,9 @@ class PeriodSerializer(serializers.Serializer[Any]):
     time_zone = serializers.CharField(help_text="By whose clocks it recurs.")
     projects = serializers.ListField(child=serializers.CharField())
     tiers = serializers.ListField(child=serializers.ChoiceField(Tier.choices))
-    environments = serializers.ListField(child=serializers.CharField(), source="environment_names")
+    environments = serializers.ListField(
+        child=serializers.CharField(), source="visible_environments"
+    )
     created_by = serializers.CharField(source="created_by.username")
     created_at = serializers.DateTimeField()
     lifted_by = serializers.CharField(source="lifted_by.username", allow_null=True, default=None)

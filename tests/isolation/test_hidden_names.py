@@ -6,6 +6,7 @@ import pytest
 from django.utils import timezone
 
 from catalog.actions.announce_absence import announce_absence
+from catalog.actions.create_environment import create_environment
 from catalog.actions.name_deputy import name_deputy
 from catalog.actions.set_portal_permissions import set_portal_permissions
 from catalog.models import Membership
@@ -58,6 +59,21 @@ def test_absences_list_only_delegates_in_visible_projects(world, lending, lena):
         assert [row["project"] for row in document["deputies"]] == ["lending"]
     assert ended["ended_at"]
     assert not Membership.objects.live().filter(user=world.olga).exists()
+
+
+def test_a_shared_freeze_masks_environments_of_hidden_projects(world, lending, lena):
+    create_environment(world.project, name="acquisition", tier="testing", by=factories.admin())
+    freeze = set_period(
+        "freeze",
+        name="Migration",
+        reason="New network.",
+        environments=["acquisition", "staging"],
+        **until_tomorrow(),
+        by=factories.admin(),
+    )
+    url = f"/api/v1/freezes/{freeze.pk}/"
+    assert client_of(lena).get(url).json()["environments"] == ["(hidden)", "staging"]
+    assert client_of(world.vera).get(url).json()["environments"] == ["acquisition", "staging"]
 
 
 def test_lifting_a_shared_freeze_does_not_name_the_other_project(world, lending, lena):

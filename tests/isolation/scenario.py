@@ -1,0 +1,341 @@
+"""A hidden project with a marker in every kind of object, and a neighbour that shares what can be shared.
+
+The hidden project is created first, so its objects have the lowest primary keys.
+"""
+
+import io
+from dataclasses import dataclass
+from datetime import timedelta
+from uuid import uuid4
+
+import pytest
+from django.db import transaction
+from django.utils import timezone
+
+from assurance.access.access import access_in
+from assurance.access.actions.decide import Wish, decide_access
+from assurance.access.actions.open_review import open_access_review
+from assurance.saved_views.changes import save_view
+from audit.record import record
+from catalog.actions.add_identity import add_identity
+from catalog.actions.add_team_member import add_team_member
+from catalog.actions.announce_absence import announce_absence
+from catalog.actions.change_environment import change_environment
+from catalog.actions.create_environment import create_environment
+from catalog.actions.create_project import create_project
+from catalog.actions.create_team import create_team
+from catalog.actions.give_membership import give_membership
+from catalog.actions.name_deputy import name_deputy
+from catalog.models import Membership, Role, Team, the_portal
+from catalog.protection.errors import ApprovalRequired
+from deployments.actions.add_binding import BindingSpec, add_binding
+from deployments.actions.create_cluster import create_cluster
+from deployments.actions.set_target import TargetSpec, set_target
+from deployments.audit_events import DeploymentEvent
+from deployments.models import DeploymentStep, Snapshot, TargetTest
+from deployments.rolling_back import roll_back
+from integrations.ci_identity.actions.trust import trust
+from integrations.deployment_gates.actions.connect import connect
+from integrations.deployment_gates.models import GateRequest
+from integrations.forges.actions.name_repository import name_repository
+from integrations.forges.models import Comparison
+from integrations.notifications.actions.subscribe import subscribe
+from integrations.signals.actions.create_source import create_source
+from integrations.signals.actions.take_signals import take_signals
+from integrations.signals.models import SignalSource
+from integrations.tickets.models import DecidingSystem, Ticket
+from models_registry.actions.create_registry import RegistrySpec, create_registry
+from models_registry.actions.request_retraining import request_retraining
+from models_registry.actions.set_trigger import TriggerSpec, create_trigger
+from models_registry.findings import find
+from models_registry.models import (
+    AliasOrder,
+    EnvironmentAlias,
+    Finding,
+    FindingKind,
+    Hint,
+    ModelVersion,
+    Sync,
+    WebhookDelivery,
+)
+from releases.actions.activate_baseline import activate_baseline
+from releases.actions.activate_policy import activate_policy
+from releases.actions.add_evidence import add_evidence
+from releases.actions.approve import approve
+from releases.actions.bar import bar
+from releases.actions.comment import comment
+from releases.actions.lock_environment import lock_environment
+from releases.actions.override import override
+from releases.actions.review_card import review_card
+from releases.actions.save_card import card_of, save_card
+from releases.actions.seal_release import seal_release
+from releases.actions.set_period import set_period
+from releases.actions.trust_signer import trust_signer
+from releases.actions.waive import waive
+from releases.models import PolicyVersion, Review
+from tests import factories
+from tests.models_registry.lab import model_of
+from tests.pages.world import FAILED, PASSED, World
+from tests.releases.cards_scene import CONTENT
+from tests.releases.test_data_changes import ONE, lock
+from tests.support.issuer import Signer
+
+MARKER = "xyzzy"
+HIDDEN = f"{MARKER}-project"
+STAGING, PRODUCTION = f"{MARKER}-staging", f"{MARKER}-production"
+ARTIFACT, MODEL = f"{MARKER}-api", f"{MARKER}-model"
+RELEASE = f"1.0.0-{MARKER}"
+MACHINE, SOURCE = f"{MARKER}-ci", f"{MARKER}-alerts"
+TEXT = f"The text is {MARKER}."
+URL = f"https://{MARKER}.example.com"
+
+NEIGHBOUR = "lending"
+SHARED_DIGEST = factories.digest("a base image that both projects ship")
+SHARED_DATA = f"md5:{ONE}"
+
+
+def in_days(days):
+    return timezone.now() + timedelta(days=days)
+
+
+@dataclass
+class Scenario:
+    """``lena`` holds every powerful role in the neighbour; ``olga`` has no role anywhere."""
+
+    hidden: World
+    neighbour: World
+
+    @classmethod
+    def create_projects(cls) -> "Scenario":
+        admin = factories.admin()
+        project = create_project(
+            slug=HIDDEN, name=f"{MARKER} name", description=TEXT, risk_tier="high", by=admin
+        )
+        staging = create_environment(project, name=STAGING, tier="staging", by=admin)
+        production = create_environment(project, name=PRODUCTION, tier="production", by=admin)
+        hidden = World(project, staging, production)
+        other = factories.project(NEIGHBOUR)
+        neighbour = World(other, *other.environments.order_by("position"))
+        hidden.policy("standard")
+        for world in (hidden, neighbour):
+            for username in ("priya", "tom", "sofia", "rashid", "oskar"):
+                factories.member(username, world.project)
+            factories.member("omar", world.project, "operator")
+            for environment in (world.staging, world.production):
+                set_target(environment, TargetSpec(executor="manual"), by=admin)
+        for environment in (neighbour.staging, neighbour.production):
+            activate_policy(
+                environment, PolicyVersion.objects.get(policy__name="standard"), by=admin
+            )
+        for role in ("project-admin", "release-manager", "auditor", "operator", "security"):
+            factories.member("lena", other, role)
+        return cls(hidden, neighbour)
+
+    def populate(self) -> None:
+        plant_changes(self.hidden)
+        plant_models(self.hidden)
+        plant_settings(self.hidden)
+        plant_integrations(self.hidden)
+        share(self.hidden, self.neighbour)
+        plant_controls(self.hidden, self.neighbour)
+
+
+def seal(world, label, report=PASSED, **fields):
+    commits = [{"id": "a" * 40, "title": TEXT}]
+    version = factories.version(world.project, ARTIFACT, label, commits=commits, **fields)
+    stream = io.BytesIO(report.replace(b'classname="t"', f'classname="{MARKER}"'.encode()))
+    add_evidence(version, kind="junit", stream=stream, file_name=f"{MARKER}.xml", by=world.priya)
+    return seal_release(
+        world.project,
+        version=label,
+        notes=TEXT,
+        artifact_versions=[version.pk],
+        by=factories.admin(),
+    )
+
+
+def plant_changes(world):
+    admin = factories.admin()
+    world.deployed(world.request(seal(world, RELEASE), reason=TEXT))
+    emergency = seal(world, f"1.1.0-{MARKER}", digest=SHARED_DIGEST)
+    world.deployed(world.request(emergency, kind="emergency", reason=TEXT))
+    Review.objects.update(notes=TEXT)
+    roll_back(world.staging, reason=TEXT, by=admin)
+    request = world.request(seal(world, f"1.2.0-{MARKER}", FAILED), reason=TEXT)
+    waive(request.number, gate="tests", reason=TEXT, expires_at=in_days(9), by=world.rashid)
+    comment(request.number, text=TEXT, kind="question", person=world.tom, by=world.sofia)
+    request.refresh_from_db()
+    approve(request.number, statement_digest=request.statement.digest, comment=TEXT, by=world.tom)
+    lock_environment(world.staging, reason=TEXT, by=admin)
+    override(request.number, reason=TEXT, by=admin)
+    bar(factories.version(world.project, ARTIFACT, f"0.1.0-{MARKER}"), reason=TEXT, by=admin)
+    for kind in ("freeze", "window"):
+        times = {"starts_at": in_days(2), "ends_at": in_days(3)}
+        set_period(kind, name=MARKER, reason=TEXT, projects=[world.project], **times, by=admin)
+    with transaction.atomic():
+        finding = Finding.objects.create(
+            project=world.project,
+            environment=world.staging,
+            kind="changed_by_hand",
+            place=MARKER,
+            sentence=TEXT,
+            facts={"artifact": ARTIFACT, "digest": SHARED_DIGEST, "image": MARKER},
+        )
+        facts = {"what": TEXT, "severity": "high", "finding": finding.pk}
+        record(DeploymentEvent.FOUND, subject=world.staging, by=the_portal(), **facts)
+    # Workers write these from what a cluster reports.
+    Snapshot.objects.create(environment=world.staging, images=[], is_known=False, why_not=TEXT)
+    DeploymentStep.objects.update(sentence=TEXT)
+
+
+def plant_models(world):
+    admin, project = factories.admin(), world.project
+    registry = create_registry(
+        project, MARKER, RegistrySpec(tracking_url=URL, webhook_secret=HIDDEN), by=admin
+    )
+    model = model_of(project, MODEL)
+    version = factories.version(project, MODEL, "1", kind="model")
+    add_evidence(version, kind="dvc", stream=io.BytesIO(lock(ONE)), file_name="dvc.lock", by=admin)
+    save_card(version, {**CONTENT, "overview": TEXT}, owner=world.tom, risk_tier="high", by=admin)
+    review_card(card_of(version), revision=1, comment=TEXT, by=world.rashid)
+    create_trigger(
+        project, model, TriggerSpec(kind="webhook", address=URL, secret=HIDDEN), by=admin
+    )
+    request_retraining(model, reason=TEXT, by=admin)
+    with transaction.atomic():
+        find(model, FindingKind.MODEL_DELETED, TEXT, by=admin)
+    # Workers write these from what MLflow reports.
+    imported = ModelVersion.objects.create(
+        model=model,
+        number=1,
+        artifact_version=version,
+        intake="complete",
+        digest_basis="files",
+        description=TEXT,
+    )
+    Sync.objects.update(sentence=TEXT)
+    Hint.objects.create(registry=registry, model_name=MODEL)
+    WebhookDelivery.objects.create(registry=registry, delivery_id=MARKER)
+    EnvironmentAlias.objects.create(environment=world.staging, alias=MARKER)
+    AliasOrder.objects.create(
+        model=model, version=imported, environment=world.staging, alias=MARKER, change_request=1
+    )
+
+
+def plant_settings(world):
+    admin, project = factories.admin(), world.project
+    cluster = create_cluster("east", by=admin)
+    spec = TargetSpec(executor="kubernetes", cluster=cluster, namespace=MARKER)
+    target = set_target(world.staging, spec, by=admin)
+    TargetTest.objects.filter(target=target).update(sentence=TEXT)
+    artifact = project.artifacts.get(name=ARTIFACT)
+    add_binding(world.staging, artifact, BindingSpec(workload=MARKER, container=MARKER), by=admin)
+    machine = factories.service_account(project, MACHINE)
+    factories.token(machine.user)
+    factories.token(admin)
+    add_identity(machine.user, kind="email", value=f"{MARKER}@example.com", by=admin)
+    claims = {
+        "sub": f"system:serviceaccount:{MARKER}:ci",
+        "kubernetes.io/serviceaccount/uid": str(uuid4()),
+    }
+    trust(
+        machine,
+        kind="kubernetes",
+        issuer=URL,
+        claims=claims,
+        keys={"keys": [Signer(curve=True).public]},
+        by=admin,
+    )
+    trust_signer(project, name=MARKER, issuer=URL, identity=MARKER, by=admin)
+    review = open_access_review(project, owner=admin, by=admin)
+    right = next(right for right in access_in(project).rights if right.account == world.tom)
+    decide_access(review, {right.key: Wish("keep", TEXT)}, by=admin)
+    save_view(MARKER, f"project={HIDDEN}", share_with=HIDDEN, by=admin)
+
+
+def plant_integrations(world):
+    admin, project = factories.admin(), world.project
+    request = project.change_requests.earliest("number")
+    gate = connect(
+        project, system="terraform", url=URL, environment=STAGING, secret=f"{HIDDEN}.ci", by=admin
+    )
+    repository = name_repository(project, address=f"https://github.com/acme/{MARKER}", by=admin)
+    subscription = subscribe(
+        channel="email",
+        address=f"{MARKER}@example.com",
+        events=["finding"],
+        project=project,
+        by=admin,
+    )
+    create_source(name=SOURCE, kind="alertmanager", project=project, by=admin)
+    create_source(name="prometheus", kind="alertmanager", by=admin)
+    for source in SignalSource.objects.all():
+        labels = {
+            "gatehouse_project": HIDDEN,
+            "gatehouse_environment": STAGING,
+            "alertname": MARKER,
+        }
+        alerts = [{"fingerprint": "1", "labels": labels}]
+        take_signals(source, {"version": "4", "alerts": alerts})
+    # The notifier writes these from what other systems report.
+    GateRequest.objects.create(
+        connection=gate,
+        external_id=MARKER,
+        run=MARKER,
+        environment=world.staging,
+        change_request=request,
+        expires_at=in_days(1),
+    )
+    Comparison.objects.create(repository=repository, base="a" * 40, head="b" * 40, missing=TEXT)
+    system = DecidingSystem.objects.create(subscription=subscription, trouble=TEXT)
+    Ticket.objects.create(system=system, change_request=request, number=MARKER, state=MARKER)
+
+
+def share(hidden, neighbour):
+    """Create what the neighbour rightly sees and what also concerns the hidden project."""
+    admin, projects = factories.admin(), [hidden.project, neighbour.project]
+    team = create_team(slug="platform", name="Platform", by=admin)
+    add_team_member(team, hidden.tom, by=admin)
+    for project in projects:
+        give_membership(project, role=Role.objects.get(slug="viewer"), team=team, by=admin)
+    factories.service_account(neighbour.project, "lending-ci")
+    model = factories.version(neighbour.project, "scorer", "1", kind="model")
+    add_evidence(model, kind="dvc", stream=io.BytesIO(lock(ONE)), file_name="dvc.lock", by=admin)
+    release = neighbour.release(neighbour.version("base", digest=SHARED_DIGEST))
+    neighbour.deployed(neighbour.request(release))
+    neighbour.request(release, neighbour.production)
+    version = hidden.project.artifacts.get(name=ARTIFACT).versions.get(digest=SHARED_DIGEST)
+    bar(version, reason="It has a backdoor.", everywhere=True, by=admin)
+    for kind in ("freeze", "window"):
+        times = {"starts_at": in_days(0), "ends_at": in_days(1)}
+        set_period(kind, name="Year end", reason="Closing.", projects=projects, **times, by=admin)
+    set_period(
+        "freeze",
+        name="Migration",
+        reason="New network.",
+        projects=projects,
+        environments=[STAGING, "staging"],
+        **times,
+        by=admin,
+    )
+    absence = announce_absence(hidden.sofia, starts_at=in_days(0), ends_at=in_days(1), by=admin)
+    membership = Membership.objects.get(project=hidden.project, user=hidden.sofia)
+    name_deputy(absence, membership, person=factories.person("dana"), by=admin)
+
+
+def plant_controls(hidden, neighbour):
+    """Add a baseline for both projects, and proposals for the hidden project and for both."""
+    admin, team = factories.admin(), Team.objects.get()
+    hidden.policy(
+        "baseline", approvals=[{"name": "platform", "teams": ["platform"], "required": 1}]
+    )
+    version = PolicyVersion.objects.get(policy__name="baseline")
+    activate_baseline(version, projects=[hidden.project, neighbour.project], by=admin)
+    for world in (hidden, neighbour):
+        change_environment(world.production, protected=True, by=admin)
+    with pytest.raises(ApprovalRequired):
+        change_environment(hidden.production, protected=False, by=hidden.oskar)
+    with pytest.raises(ApprovalRequired):
+        add_team_member(team, hidden.priya, by=admin)
+    with pytest.raises(ApprovalRequired):
+        activate_baseline(version, projects=[neighbour.project], by=admin)

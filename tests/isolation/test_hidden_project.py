@@ -1,0 +1,241 @@
+"""Nothing of a project reaches an outsider, by any route, export, feed or message.
+
+Routes and models are discovered, so new ones join this test. If it fails for one that you added, plant
+the marker in ``scenario.py``, add values for its URL parameters, or state a reason below.
+"""
+
+import io
+import logging
+import zipfile
+
+import pytest
+from django.apps import apps
+from django.core import mail
+from django.db import connection
+from psycopg import sql
+
+from audit.models import Event
+from catalog.models import ConfigChange, Identity, Project, User
+from integrations.deployment_gates.models import GateConnection
+from integrations.notifications.actions.subscribe import subscribe
+from integrations.notifications.models import Delivery
+from integrations.notifications.registry import known_kinds
+from models_registry.models import Registry
+from releases.actions.make_calendar_address import make_calendar_address
+from releases.models import ChangeRequest, ModelCard, Period
+from tests import factories
+from tests.audit.packs.ledger import Ledger, zip_of
+from tests.isolation import scenario
+from tests.isolation.crawler import Visitor, all_routes, find_marker
+from tests.isolation.scenario import HIDDEN, MARKER, NEIGHBOUR, Scenario
+from tests.notifications.telling import read, send
+
+LINKS_ONLY = "links other objects, whose markers show if it leaks"
+MODELS_WITHOUT_MARKER = {
+    "assurance.AccessReview": LINKS_ONLY,
+    "audit.Leaf": "stores only the position of an event",
+    "audit.RefusedEntry": "stores only why the sequencer rejected an event",
+    "catalog.Deputy": LINKS_ONLY,
+    "catalog.EnvironmentUserObjectPermission": LINKS_ONLY,
+    "catalog.Membership": LINKS_ONLY,
+    "catalog.ProjectUserObjectPermission": LINKS_ONLY,
+    "catalog.ServiceAccount": "its name is on its user, which has the marker",
+    "deployments.Deployment": LINKS_ONLY,
+    "releases.BaselinePolicy": LINKS_ONLY,
+    "releases.Contributor": LINKS_ONLY,
+    "releases.ModelCard": "its text is in its revisions",
+    "releases.Pin": LINKS_ONLY,
+    "releases.PolicyActivation": LINKS_ONLY,
+    "releases.ReleaseItem": LINKS_ONLY,
+    "releases.ReportRun": "stores only hashes of test names",
+}
+ROUTES_NOT_VISITED = {
+    "accounts/logout/": "ends the session",
+    "api/v1/schema/": "static, and slow to generate",
+    "api/v1/docs/": "static, and slow to generate",
+}
+NO_PROJECT_DATA = "concerns no project, and the scenario has no such object"
+ROUTES_WITHOUT_OBJECT = {
+    "audit/destinations/": NO_PROJECT_DATA,
+    "privacy/erasures/": NO_PROJECT_DATA,
+    "privacy/holds/": NO_PROJECT_DATA,
+    "audit/log/tile/": "only readers of the whole log get entries; the scenario publishes no files",
+    "evidence-kinds/": NO_PROJECT_DATA,
+    "policies/<slug:name>/compare/": "compares two organization-wide documents",
+}
+"""Parts of routes that even an administrator gets 404 for. They are visited all the same."""
+QUERIES = (
+    f"?project={HIDDEN}",
+    f"?q={MARKER}&text={MARKER}&digest={scenario.SHARED_DATA}",
+)
+"""Also tried on every route without parameters."""
+
+
+def parameter_values(calendar_secrets):
+    """The hidden project's identifiers, and those of shared objects that lead to it."""
+    event = Event.objects.filter(project=HIDDEN).earliest("pk")
+    periods = list(Period.objects.values_list("pk", flat=True))
+    own_requests = ChangeRequest.objects.filter(project__slug=NEIGHBOUR)
+    model_version = ModelCard.objects.get().artifact_version_id
+    machine, tom = User.objects.get(username=scenario.MACHINE), factories.person("tom")
+    delivery = Delivery.objects.filter(subscription__project__slug=HIDDEN).earliest("pk")
+    return {
+        "pk": [1],
+        "artifact-versions/pk": [1, model_version],
+        "baseline-policies/name": ["baseline"],
+        "config-changes/pk": list(ConfigChange.objects.values_list("pk", flat=True)),
+        "identities/pk": list(
+            Identity.objects.filter(user__in=[machine, tom]).values_list("pk", flat=True)
+        ),
+        "deliveries/pk": [delivery.pk],
+        "tokens/pk": [1, 2],
+        "mlflow-webhooks/key": [Registry.objects.get().webhook_key],
+        "gate-calls/key": [GateConnection.objects.get().key],
+        "bars/pk": [1, 2],
+        "calendar/pk": periods,
+        "change-windows/pk": periods,
+        "events/pk": [event.pk],
+        "freezes/pk": periods,
+        "model-findings/pk": [2],
+        "change-requests/number": [1, *own_requests.values_list("number", flat=True)],
+        "versions/number": [1],
+        "projects/slug": [HIDDEN, NEIGHBOUR],
+        "roles/slug": ["developer"],
+        "teams/slug": ["platform"],
+        "environments/name": [scenario.STAGING, "staging"],
+        "clusters/name": ["east"],
+        "evidence-kinds/name": ["junit"],
+        "help/name": ["secrets"],
+        "policies/name": ["standard"],
+        "retention/name": ["addresses"],
+        "signal-sources/name": [scenario.SOURCE, "prometheus"],
+        "signals/name": [scenario.SOURCE, "prometheus"],
+        "streams/name": [event.stream],
+        "/name": ["CC8.1"],
+        "framework": ["soc2"],
+        "service-accounts/username": [scenario.MACHINE, "lending-ci"],
+        "username": ["tom"],
+        "pseudonym": [machine.pseudonym],
+        "artifact": [scenario.ARTIFACT],
+        "channel": ["email"],
+        "delivery": [delivery.pk],
+        "kind": ["csv"],
+        "new/kind": ["alertmanager", "file"],
+        "trusts/kind": ["github"],
+        "secret": calendar_secrets,
+        "source": [scenario.SOURCE],
+        "step": ["people"],
+        "tile": ["entries/000.p/1"],
+        "uid": [event.uid],
+        "version": [scenario.RELEASE],
+    }
+
+
+def project_owned_models():
+    """Return the models that name a project, directly or through other models."""
+    owned, models = {Project}, set(apps.get_models())
+    while added := {
+        model
+        for model in models - owned
+        for field in model._meta.get_fields()
+        if field.concrete
+        and (field.related_model in owned or field.name in {"project", "projects", "project_ids"})
+    }:
+        owned |= added
+    return owned
+
+
+def has_marker(model):
+    query = sql.SQL("SELECT 1 FROM {} t WHERE t::text ILIKE %s LIMIT 1")
+    with connection.cursor() as cursor:
+        cursor.execute(query.format(sql.Identifier(model._meta.db_table)), [f"%{MARKER}%"])
+        return cursor.fetchone() is not None
+
+
+def check_models():
+    unmarked = {model._meta.label for model in project_owned_models() if not has_marker(model)}
+    for label in sorted(unmarked - MODELS_WITHOUT_MARKER.keys()):
+        yield f"{label} belongs to a project but has no marker"
+
+
+def check_messages(server):
+    recipients = {message.to[0] for message in mail.outbox if MARKER in message.subject}
+    assert "omar@example.com" in recipients, "members are notified"
+    assert server.calls, "the neighbour's webhook is called"
+    for message in mail.outbox:
+        context = find_marker(f"{message.subject} {message.body} {message.alternatives}")
+        if context and message.to[0] in {"lena@example.com", "olga@example.com"}:
+            yield f"mail to {message.to[0]}: {context}"
+    if context := find_marker(str(server.calls)):
+        yield f"webhook: {context}"
+
+
+def check_pack(pack):
+    with zipfile.ZipFile(io.BytesIO(zip_of(pack))) as archive:
+        for name in archive.namelist():
+            if context := find_marker(f"{name} {archive.read(name).decode(errors='replace')}"):
+                yield f"evidence pack, {name}: {context}"
+
+
+def check_routes(values, olga, lena):
+    admin = Visitor(factories.admin())
+    for route in all_routes():
+        if route.pattern in ROUTES_NOT_VISITED:
+            continue
+        urls = [url for url in route.urls(values) if f"{HIDDEN}/environments/staging" not in url]
+        # A route that gives 404 to everyone would pass without being tested.
+        is_exempt = any(part in route.pattern for part in ROUTES_WITHOUT_OBJECT)
+        statuses = (admin.request(route.methods[0], url)[0] for url in urls)
+        if "<" in route.pattern and not is_exempt and all(status == 404 for status in statuses):
+            yield f"{route.pattern} has no object to test with"
+        for method in route.methods:
+            yield from (lena.find_leak(method, url) for url in urls)
+        # Writes without any role fail earlier than those above, so only reads are repeated.
+        if "get" in route.methods:
+            yield from (olga.find_leak("get", url) for url in urls if NEIGHBOUR not in url)
+        if "get" in route.methods and "<" not in route.pattern:
+            yield from (lena.find_leak("get", f"{urls[0]}{query}") for query in QUERIES)
+    yield lena.find_leak("get", f"/search/?q={scenario.SHARED_DIGEST}")
+    for export_format in ("csv", "jsonl"):
+        yield lena.find_leak("post", "/audit/export/", {"format": export_format})
+    assert admin.find_leak("get", "/api/v1/projects/"), "the crawler finds a marker that is there"
+
+
+@pytest.mark.timeout(600)
+@pytest.mark.django_db(transaction=True)
+@pytest.mark.usefixtures("secrets")
+def test_outsiders_never_see_a_marker(settings, tmp_path, server, caplog):
+    caplog.set_level(logging.ERROR, "django_structlog")
+    caplog.set_level(logging.ERROR, "django.request")
+    settings.LOG_ROOT, settings.WITNESS_POLICY_FILE = tmp_path / "log", ""
+    projects = Scenario.create_projects()
+    assert projects.hidden.project.pk == 1, "the URL parameters rely on fresh sequences"
+    projects.populate()
+    olga, lena = factories.person("olga"), factories.person("lena")
+    for user in (olga, lena):
+        subscribe(channel="email", events=list(known_kinds()), by=user)
+    subscribe(
+        channel="webhook",
+        address=server.url,
+        secret="token",
+        events=list(known_kinds()),
+        project=projects.neighbour.project,
+        by=lena,
+    )
+    server.answers["POST /"] = (200, {})
+    read()
+    send()
+    ledger = Ledger(settings.LOG_ROOT)
+    ledger.pack(factories.admin(), project=HIDDEN)
+    pack = ledger.pack(lena, project=NEIGHBOUR, control="soc2/CC8.1")
+    values = parameter_values([make_calendar_address(by=user) for user in (olga, lena)])
+
+    problems = [
+        *check_models(),
+        *check_messages(server),
+        *check_pack(pack),
+        *check_routes(values, Visitor(olga), Visitor(lena)),
+    ]
+
+    report = "\n".join(filter(None, problems))
+    assert not report, report
