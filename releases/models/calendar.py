@@ -53,9 +53,19 @@ class PeriodQuerySet(models.QuerySet["Period"]):
             output_field=models.BooleanField(),
         )
         seen = Project.objects.visible_to(user).filter(named).order_by("slug")
+        names = Environment.objects.visible_to(user).values(
+            known=models.Func(
+                "former_names",
+                "name",
+                function="unnest",
+                arg_joiner=" || ",
+                output_field=models.TextField(),
+            )
+        )
         return (
             self.visible_to(user)
             .annotate(
+                known_environments=ArraySubquery(names.order_by().distinct()),
                 projects=ArraySubquery(seen.values("slug")),
                 project_names=ArraySubquery(seen.values("name")),
             )
@@ -152,6 +162,12 @@ class Period(models.Model):
         if not self.recurrence:
             return ""
         return rule_in_words(self.recurrence, self.starts_at.astimezone(ZoneInfo(self.time_zone)))
+
+    @property
+    def visible_environments(self) -> list[str]:
+        """Its environment names, masking those that exist only in hidden projects. Needs ``as_seen_by``."""
+        known = self.known_environments  # type: ignore[attr-defined]  # an annotation
+        return [name if name in known else "(hidden)" for name in self.environment_names]
 
     @property
     def tier_names(self) -> list[str]:

@@ -383,6 +383,11 @@ policies/-/new/
 policies/<slug:name>/edit/
 policies/<slug:name>/versions/<int:number>/activate/
 policies/<slug:name>/versions/<int:number>/publish/
+api/v1/secret-bindings/
+api/v1/secret-bindings/<int:pk>/revoke/
+secrets/
+secrets/<int:pk>/revoke/
+secrets/bind/
 system/
 """
 """For a right of the portal, or within what somebody may read; nothing of a project that one may not see."""
@@ -391,6 +396,7 @@ OF_EVERYBODY = """
 /
 account/notifications/
 account/notifications/<int:pk>/
+account/notifications/<int:pk>/confirm/
 account/notifications/<int:pk>/deliveries/<int:delivery>/again/
 account/notifications/<int:pk>/end/
 account/notifications/<int:pk>/test/
@@ -442,6 +448,7 @@ api/v1/signal-sources/
 api/v1/signals/
 api/v1/subscriptions/
 api/v1/subscriptions/<int:pk>/
+api/v1/subscriptions/<int:pk>/confirm/
 api/v1/subscriptions/<int:pk>/test/
 api/v1/teams/
 api/v1/teams/<slug:slug>/
