@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
 Document = Mapping[str, Any]
+Comparison = Callable[[Any, Any], bool]
 
 
 def is_at_least_as_strict(new: Document, old: Document) -> bool:
@@ -15,9 +16,7 @@ def is_at_least_as_strict(new: Document, old: Document) -> bool:
     return _compare(new, old, _POLICY_FIELDS)
 
 
-def _compare(
-    new: Document, old: Document, fields: Mapping[str, Callable[[Any, Any], bool]]
-) -> bool:
+def _compare(new: Document, old: Document, fields: Mapping[str, Comparison]) -> bool:
     return all(
         new.get(name) == old.get(name)
         or (name in fields and fields[name](new.get(name), old.get(name)))
@@ -49,11 +48,11 @@ def _blocks(new: str | None, _old: str | None) -> bool:
     return new in {None, "block"}
 
 
-def _nested(fields: Mapping[str, Callable[[Any, Any], bool]]) -> Callable[[Any, Any], bool]:
+def _nested(fields: Mapping[str, Comparison]) -> Comparison:
     return lambda new, old: _compare(new or {}, old or {}, fields)
 
 
-def _keeps_all(fields: Mapping[str, Callable[[Any, Any], bool]]) -> Callable[[Any, Any], bool]:
+def _keeps_all(fields: Mapping[str, Comparison]) -> Comparison:
     """Compare lists of named objects: each old one must remain, and new ones may be added."""
 
     def compare(new: Sequence[Document], old: Sequence[Document]) -> bool:
@@ -66,7 +65,7 @@ def _keeps_all(fields: Mapping[str, Callable[[Any, Any], bool]]) -> Callable[[An
     return compare
 
 
-_GATE_FIELDS: Final = {
+_GATE_FIELDS: Final[Mapping[str, Comparison]] = {
     "title": _cosmetic,
     "satisfied_by": _cosmetic,
     "on_fail": _blocks,
@@ -74,14 +73,14 @@ _GATE_FIELDS: Final = {
     "max_age_hours": _shorter,
     "require_ci": lambda new, old: bool(new) >= bool(old),
 }
-_RULE_FIELDS: Final = {
+_RULE_FIELDS: Final[Mapping[str, Comparison]] = {
     "title": _cosmetic,
     "required": _larger,
     "roles": _subset,
     "teams": _subset,
     "users": _subset,
 }
-_POLICY_FIELDS: Final = {
+_POLICY_FIELDS: Final[Mapping[str, Comparison]] = {
     "description": _cosmetic,
     "gates": _keeps_all(_GATE_FIELDS),
     "approvals": _keeps_all(_RULE_FIELDS),

@@ -10,7 +10,7 @@ from django.utils import timezone
 
 from audit.models import Erasure, Event, LegalHold
 from audit.sentences import with_sentences
-from catalog.models import ArtifactVersion, User
+from catalog.models import ArtifactVersion, Environment, User
 from devkit.demo.cast import CAST
 from models_registry.models import RetrainingRequest
 from releases.comparing.pages import compared_in
@@ -54,6 +54,10 @@ def test_the_demo_tells_a_story_of_weeks_and_leaves_work_for_everybody(demo):
         signs = person.username not in {"audrey", "oskar"}
         assert ChangeRequest.objects.waiting_for(person).exists() == signs, person.username
     assert all(person.username in demo for person in CAST)
+    assert set(Environment.objects.values_list("tier", "protected")) == {
+        ("staging", False),
+        ("production", True),
+    }
     assert [card.artifact_version.version for card in ModelCard.objects.overdue()] == ["8"]
     assert ModelCard.objects.filter(is_complete=True, reviewed_at__isnull=False).count() == 2
 
