@@ -110,11 +110,12 @@ SELECT json_build_object(
         'sentence', cr.dry_run -> 'sentence',
         'at', nullif(cr.dry_run ->> 'at', '')
     ) END,
-    'blocked_by', CASE WHEN cr.state = 'queued' THEN {blocker} END,
+    'blocked_by', turn.blocker,
     -- What is approved and may begin is in the queue.
     'may_begin', json_build_object(
-        'now', cr.state = 'queued',
+        'now', cr.state = 'queued' AND turn.blocker IS NULL,
         'reasons', CASE
+            WHEN turn.blocker IS NOT NULL THEN '["Another change request goes first."]'
             WHEN cr.state IN ('approved', 'scheduled', 'queued') THEN cr.held_by
             WHEN cr.state IN ('deploying', 'verifying') THEN '["It has begun already."]'
             WHEN cr.state IN ('submitted', 'checking', 'blocked', 'awaiting_approval')
@@ -154,4 +155,5 @@ JOIN catalog_user u ON u.id = cr.requested_by_id
 LEFT JOIN releases_statement s ON s.id = cr.statement_id
 LEFT JOIN releases_policyversion pv ON pv.id = cr.policy_version_id
 LEFT JOIN releases_policy po ON po.id = pv.policy_id
+CROSS JOIN LATERAL (SELECT CASE WHEN cr.state = 'queued' THEN {blocker} END AS blocker OFFSET 0) turn
 WHERE cr.number = %(number)s AND {visible}

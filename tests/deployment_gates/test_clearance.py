@@ -19,6 +19,7 @@ from integrations.deployment_gates.models import GateConnection
 from releases.actions.bar import bar
 from releases.actions.lift_period import lift_period
 from releases.actions.lock_environment import lock_environment
+from releases.actions.override import override
 from releases.actions.reevaluate import reevaluate
 from releases.actions.set_period import set_period
 from releases.api.polled import standing_of
@@ -136,6 +137,16 @@ def test_page_warns_the_person_who_deploys_manually(world):
     assert "Do not deploy now" in page and "Year end" in page
 
 
+def test_override_clears_a_request_that_has_started(world, gate, verdict):
+    request = approved(world)
+    carry_out(request.number, worker="one")
+    freeze()
+    sweep()
+    override(request.number, reason="Agreed with finance.", by=factories.admin())
+    assert verdict(request)["may_deploy"] is True
+    assert gate(request).decision == "approved"
+
+
 def test_expired_request_is_not_started(world):
     request = approved(world)
     ChangeRequest.objects.filter(pk=request.pk).update(expires_at=timezone.now())
@@ -153,6 +164,7 @@ def test_second_request_waits_and_names_its_blocker(world, ci, gate, verdict):
     for document in (verdict(second), api.get(url).json(), api.get(f"{url}clearance/").json()):
         assert document["blocked_by"] == first.number
         assert not document.get("may_deploy")
+    assert api.get(url).json()["may_begin"]["now"] is False
     page = browser(world.priya).get(f"/change-requests/{second.label}/").content.decode()
     assert f"Queued behind {first.label}" in page
     assert f'href="/change-requests/{first.label}/"' in page

@@ -17,7 +17,7 @@ from releases.actions.set_period import set_period
 from releases.models import ChangeRequest
 from releases.rows import address_of
 from tests import factories
-from tests.deployments.ground import Ground, run
+from tests.deployments.ground import Ground, abandon, run
 from tests.deployments.receiver import Receiver
 
 BY_ITSELF = {"approvals": [], "after_failed_verification": True}
@@ -109,9 +109,11 @@ def test_it_gives_way_to_what_arrives_there_first(payments, health):
     health.answers = BAD
     deployment = run(first)
     health.answers = GOOD
+    started = claim(second.number, worker="celery@one")  # a queued rollback would go first
     [back] = try_again(deployment)
     back = payments.looked_at(back.number)
     assert back.state == "queued"
+    abandon(started.deployment)
     assert run(second).state == "succeeded"
     assert run(back) is None
     assert (back.state, pin_of(payments.staging)) == ("superseded", None)
