@@ -13,6 +13,7 @@ from catalog.validation import check_reason
 from releases.audit_events import ReleaseEvent
 from releases.calendar.environment_calendar import LOCK, Holding, calendar_for
 from releases.calendar.settable import set_by
+from releases.clearance.tracking import refresh_clearance
 from releases.duties.involvement import recorded_involvement
 from releases.errors import NothingHolds, SelfApproval, StaleStatement
 from releases.locking import lock_change_request
@@ -79,6 +80,8 @@ def override(
     )
     if change_request.state in CHECKED_AGAIN:
         settle(change_request, by=by, why="it was let through what held it")
+    else:
+        refresh_clearance(change_request)
     return change_request
 
 
