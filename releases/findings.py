@@ -51,6 +51,8 @@ class GateFinding(NamedTuple):
     waiver: Waiver | None = None
     waived_outcome: GateVerdict | None = None
     """What it would say without the waiver."""
+    exceeds_waiver: bool = False
+    """Whether it blocks because an active waiver does not cover all of it."""
     sources: Sequence[Evidence] = ()
     """The reports behind the outcome, including those of a comparison; without VEX."""
     uploaders: frozenset[int] = frozenset()

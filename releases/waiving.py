@@ -88,7 +88,8 @@ def _waived(finding: GateFinding, waivers: Sequence[Waiver], past: PastFindings)
             f"it was granted: {'; '.join(names[:_MAX_NAMED]).rstrip('.')}{more}. "
             "Fix it, or waive the gate again."
         )
-        return finding._replace(outcome=replace(finding.outcome, satisfied_by=advice.strip()))
+        outcome = replace(finding.outcome, satisfied_by=advice.strip())
+        return finding._replace(outcome=outcome, exceeds_waiver=True)
     ends = [waiver.expires_at, finding.runs_out_at]
     return finding._replace(
         outcome=replace(finding.outcome, outcome=GateVerdict.WAIVED),

@@ -40,7 +40,7 @@ def block_manual_evidence(
         f"was uploaded manually: {names}."
     )
     return GateOutcome(
-        GateVerdict.INCONCLUSIVE,
+        GateVerdict.INCONCLUSIVE if outcome.outcome.lets_through else outcome.outcome,
         problem if outcome.outcome.lets_through else f"{problem} {outcome.sentence}",
         "Upload a report with the same name from the pipeline, using a service account.",
         {**outcome.violations, problem: 1, UNLISTED: 1},

@@ -68,6 +68,19 @@ def test_the_end_of_a_waiver_is_said_while_what_it_excused_runs(world):
     assert "since its waiver has ended" in finding.sentence
 
 
+def test_failure_that_the_waiver_does_not_cover_opens_a_finding(world):
+    version = world.version()
+    world.evidence(version, FAILED)
+    request = world.request(world.release(version, tested=False))
+    until = timezone.now() + timedelta(days=1)
+    waive(request.number, gate="tests", reason="Only rounding.", expires_at=until, by=world.rashid)
+    world.deployed(request)
+    world.evidence(version, FAILED.replace(b"rounding", b"refunds"))
+    judge_what_runs(world.staging.pk)
+    [finding] = found(world.staging)
+    assert "waiver has ended" not in finding.sentence
+
+
 def test_a_stricter_policy_makes_no_alarm_about_what_is_there(world):
     world.deployed()
     gate = {"name": "cover", "evidence": "metrics", "expression": "evidence.coverage > 99"}
