@@ -14,7 +14,7 @@ from catalog.models import Environment
 from deployments.running import runs_in
 from releases.authorship import Authors
 from releases.baselines.effective import evaluated_policy
-from releases.duties.involvement import Involvement
+from releases.duties.involvement import recorded_involvement
 from releases.findings import findings_of, past_findings
 from releases.models import ChangeRequest
 from releases.outcomes import GateVerdict
@@ -71,11 +71,12 @@ def _of_request(request: ChangeRequest, versions: set[int], at: datetime) -> Ite
     rows = request.release.items.filter(artifact_version__in=versions)
     items = list(rows.select_related("artifact_version__artifact").order_by("id"))
     policy = replace(policy, gates=tuple(gates))
-    asked = findings_of(request, policy, items, _NOBODY, at)
+    involvement = recorded_involvement(request)
+    asked = findings_of(request, policy, items, _NOBODY, at, involvement)
     past = partial(past_findings, request, policy, items)
     said_before = {(each.name, each.item_id): each.outcome for each in request.gate_results.all()}
     titles = {each.name: each.title or each.name for each in gates}
-    for found in with_waivers(asked, request, Involvement(), at, past):
+    for found in with_waivers(asked, request, involvement, at, past):
         if not found.lets_through and found.item is not None and found.evidence is not None:
             before = said_before.get((found.gate, found.item.pk))
             yield Closed(
@@ -84,6 +85,6 @@ def _of_request(request: ChangeRequest, versions: set[int], at: datetime) -> Ite
                 version=str(found.item.artifact_version),
                 number=request.number,
                 says=found.outcome.sentence,
-                was_waived=before == GateVerdict.WAIVED,
+                was_waived=before == GateVerdict.WAIVED and not found.exceeds_waiver,
                 is_no=found.outcome.outcome == GateVerdict.FAIL,
             )
