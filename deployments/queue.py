@@ -68,7 +68,7 @@ def forgotten() -> Iterator[int]:
     yield from heads.values()
 
 
-def _busy() -> QuerySet[Deployment, dict[str, Any]]:
+def _busy() -> QuerySet[Deployment, Any]:
     """Return a subquery for the environments in which the queue has to wait."""
     unfinished = Deployment.objects.unfinished()
     return unfinished.exclude(pk__in=find_unreported()).values("environment_id")
