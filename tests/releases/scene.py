@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import Any
 
+from django.db import transaction
 from django.utils import timezone
 
 from catalog.grants import sync_grants
@@ -100,7 +101,8 @@ class Scene:
                 created_by=self.admin,
             )
             membership.environments.set(environments)
-        sync_grants(self.project)
+        with transaction.atomic():
+            sync_grants(self.project)
         self.people[username] = user
         return user
 
