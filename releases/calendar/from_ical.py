@@ -13,7 +13,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, time, timedelta, tzinfo
 from hashlib import sha256
-from typing import Any, Final, NamedTuple, NoReturn, cast
+from typing import Any, Final, NamedTuple, NoReturn
 from zoneinfo import ZoneInfo
 
 from django.utils import timezone
@@ -210,7 +210,7 @@ class _Clocks:
             when = datetime.combine(when, start.dt.time())
         elif when.tzinfo or "TZID" in written.params:
             return self.moment(written)
-        return cast("datetime", when).replace(tzinfo=zone).astimezone(UTC)
+        return when.replace(tzinfo=zone).astimezone(UTC)
 
     def _place(self, named: str) -> str:
         """Return the zone by its name, by that of Windows, or else one whose clocks are the same."""
@@ -239,7 +239,7 @@ def _offsets(clocks: tzinfo) -> list[timedelta | None]:
 def _read_event(
     uid: str, related: Sequence[Any], clocks: _Clocks, skipped: list[SkippedEvent]
 ) -> ImportedEvent:
-    series = next((component for component in related if "recurrence-id" not in component), {})
+    series: Any = next((component for component in related if "recurrence-id" not in component), {})
     moved = [component["recurrence-id"] for component in related if "recurrence-id" in component]
     event = ImportedEvent(uid, is_complete=bool(series))
     for component in related:

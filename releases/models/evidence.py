@@ -1,7 +1,7 @@
 """Evidence: typed reports, kept as the bytes that came and the facts read from them."""
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import TYPE_CHECKING, Any, Final
 
 from django.conf import settings
 from django.contrib.postgres.expressions import ArraySubquery
@@ -70,14 +70,14 @@ class EvidenceQuerySet(models.QuerySet["Evidence"]):
         """Annotate ``labels``: the ids of all versions of the artifact that have the report's digest."""
         template = labels_sql("%(expressions)s")
         labels = models.Func(models.F("artifact_version"), template=template, output_field=_IDS)
-        return cast("EvidenceQuerySet", self.annotate(labels=labels))
+        return self.annotate(labels=labels)
 
     def with_replaced(self) -> "EvidenceQuerySet":
         """Annotate ``replaces``: a short description of each report that this one replaced."""
         fields = {name: name for name in ("id", "name", "file_name", "outcome", "summary")}
         replaced = Evidence.objects.filter(replaced_by=models.OuterRef("pk")).order_by("pk")
         described = ArraySubquery(replaced.values(json=JSONObject(**fields)))
-        return cast("EvidenceQuerySet", self.annotate(replaces=described))
+        return self.annotate(replaces=described)
 
     def counting(self) -> "EvidenceQuerySet":
         """Return what gates read: the newest of every name, the oldest first."""
