@@ -1,6 +1,6 @@
 """Back to what was verified in an environment before, in one step. Policy is asked as of today."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from itertools import islice
 from typing import Final
 
@@ -57,7 +57,11 @@ def release_of_now(environment: Environment, artifacts: Collection[str]) -> Rele
 
 
 def way_back(
-    timeline: Timeline, *, artifact_id: int | None = None, subject_only: bool = False
+    timeline: Timeline,
+    *,
+    artifact_id: int | None = None,
+    subject_only: bool = False,
+    loaded: Mapping[int, Release | None] = {},
 ) -> Release | None:
     """Return the newest earlier good state of the artifacts that changed last; at most one query.
 
@@ -66,6 +70,7 @@ def way_back(
     Args:
         artifact_id: roll back this artifact instead of the latest change.
         subject_only: also skip releases that would undo an unrelated deployment of another artifact.
+        loaded: releases that the caller has read, by ID, with None for quarantined ones; saves the query.
     """
     change = timeline.last_change(None if artifact_id is None else [artifact_id])
     if change is None:
@@ -77,7 +82,10 @@ def way_back(
         for target in targets
         if not subject_only or timeline.changes(target.digests) <= changed
     )
-    ids = list(islice(candidates, MOST_RELEASES))
+    usable = (pk for pk in candidates if pk not in loaded or loaded[pk] is not None)
+    ids = list(islice(usable, MOST_RELEASES))
+    if ids and ids[0] in loaded:
+        return loaded[ids[0]]
     releases = Release.objects.alias(barred=is_barred()).filter(barred=False).in_bulk(ids)
     return next((releases[pk] for pk in ids if pk in releases), None)
 

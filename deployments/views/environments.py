@@ -72,6 +72,12 @@ class EnvironmentPage(EnvironmentPart):
         reached, policy = self._reached(), self._policy()
         timeline = Timeline.load(environment.pk) if may_submit else Timeline(())
         targets = {target.release_id for target in timeline.rollback_targets()}
+        loaded = {
+            attempt.change_request.release_id: (
+                None if attempt.leads_to_a_bar else attempt.change_request.release  # type: ignore[attr-defined]  # annotated
+            )
+            for attempt in past
+        }
         return {
             **super().context(),
             "missing": []
@@ -81,7 +87,7 @@ class EnvironmentPage(EnvironmentPart):
             "barred": barred,
             **self._seen(now),
             "pinned": pinned,
-            "way_back": way_back(timeline),
+            "way_back": way_back(timeline, loaded=loaded),
             "back_form": ReasonForm(auto_id="id_back_%s"),
             "unpin_form": ReasonForm(auto_id="id_unpin_%s"),
             "may_deploy": may_deploy,

@@ -12,6 +12,7 @@ from integrations.signals.reactions.cancelling import cancel_reaction
 from integrations.signals.reactions.subject import (
     ARTIFACT_LABEL,
     check_cause,
+    check_target,
     deployments_of,
     find_subject,
 )
@@ -87,11 +88,12 @@ def _request_rollback(
     if pin is not None and runs_in(environment.pk).number == pin.change_request_id:
         return f"{pin.change_request.label} went back already: how far else, people decide."
     release = way_back(timeline, artifact_id=subject.pk if subject else None, subject_only=True)
-    if release is None:
+    if release is None or change is None:
         raise WrongMoment(
             f"{environment.name} has no earlier good release that reverts only the change the alert is "
             "about, so there is no way back."
         )
+    check_target(release, environment, change, subject)
     portal = the_portal()
     automatic = ChangeRequest.objects.open().filter(
         environment=environment, release=release, requested_by=portal, takes_back=None

@@ -5,6 +5,6 @@ the kind that a requester claims play no part.
 """
 
 from releases.history.outcomes import Outcome, Outcomes
-from releases.history.timeline import Timeline, check_rollback
+from releases.history.timeline import Deployed, Timeline, check_rollback
 
-__all__ = ["Outcome", "Outcomes", "Timeline", "check_rollback"]
+__all__ = ["Deployed", "Outcome", "Outcomes", "Timeline", "check_rollback"]

@@ -49,6 +49,7 @@ def test_alert_from_before_the_hotfix_rolls_nothing_back(deploy, monitor):
     started = timezone.now()
     hotfix = deploy()
     assert f"before {hotfix.label} deployed" in fire(monitor, started=started).consequence
+    assert f"when {hotfix.label} replaced it" in fire(monitor, "f2").consequence
     assert rollbacks() == []
 
 

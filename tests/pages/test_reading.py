@@ -208,9 +208,9 @@ def test_a_scheduled_request_says_when_it_begins(world):
 
 
 def test_a_rollback_and_what_it_rolled_back_lead_to_each_other(world, as_):
-    first, second = world.deployed(), world.deployed()
+    oldest, first, second = world.deployed(), world.deployed(), world.deployed()
     back = world.deployed(world.request(first.release, kind="rollback"))
-    world.deployed(world.request(second.release))
+    world.deployed(world.request(oldest.release, kind="rollback"))
     second.refresh_from_db()
     assert second.state == "rolled_back"
     pages = [as_("vera").get(address_of(each.number)) for each in (first, second, back)]

@@ -2,14 +2,15 @@
 
 from typing import Final
 
-from django.db.models import Min, Q, QuerySet
+from django.db.models import Max, Min, Q, QuerySet, Subquery
 
 from catalog.errors import WrongMoment
 from catalog.models import Artifact, ArtifactKind, Environment
 from deployments.models import Deployment, DeploymentState, StepVerb, WorkloadBinding
-from integrations.signals.models import Signal
+from integrations.signals.models import Reaction, Signal
 from models_registry.models import RegisteredModel
-from releases.history import Timeline
+from releases.history import Deployed, Timeline
+from releases.models import ChangeRequest, Release
 
 ARTIFACT_LABEL: Final = "gatehouse_artifact"
 MODEL_LABELS: Final = ("model_name", "model")
@@ -92,3 +93,29 @@ def check_cause(
             f"No automatic reaction: the alert started during CR-{unsuccessful.change_request_id}, "
             "which did not deploy successfully."
         )
+
+
+def check_target(
+    release: Release, environment: Environment, change: Deployed, subject: Artifact | None
+) -> None:
+    """Check that ``change`` did not replace the release while an alert was firing under it.
+
+    Raises:
+        WrongMoment: it did, so the change may be the fix and the release the problem.
+    """
+    deployed = ChangeRequest.objects.filter(environment=environment, release=release)
+    since = deployed.aggregate(at=Max("deployed_at"))["at"]
+    alerts = Signal.objects.filter(
+        Q(ended_at=None) | Q(ended_at__gte=change.deployed_at),
+        environment=environment,
+        source__reaction=Reaction.ROLLBACK,
+        started_at__range=(since, change.deployed_at),
+    )
+    # An alert that started during the rollout of the change says nothing about the release before it.
+    rollout = Deployment.objects.filter(change_request=change.number).values("started_at")[:1]
+    for alert in alerts.filter(started_at__lt=Subquery(rollout)):
+        if subject is None or alert.labels.get(ARTIFACT_LABEL, subject.name) == subject.name:
+            raise WrongMoment(
+                f"No automatic rollback: the alert “{alert.title}” was firing under release "
+                f"{release.version} when {change.label} replaced it. Choose a release to roll back to."
+            )
