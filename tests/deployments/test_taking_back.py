@@ -105,7 +105,10 @@ def test_a_policy_that_does_not_say_so_leaves_it_to_people(payments, health):
 
 def test_it_gives_way_to_what_arrives_there_first(payments, health):
     run(payments.request())
-    first, second = payments.request(), payments.request()
+    first = payments.request(kind="emergency", incident="INC-1")
+    second = payments.request(
+        kind="emergency", incident="INC-2"
+    )  # a promotion would wait for the rollback
     health.answers = BAD
     deployment = run(first)
     health.answers = GOOD
