@@ -43,6 +43,8 @@ each time."""
 
 MIN_POLL_INTERVAL = timedelta(seconds=0.2)
 MAX_POLL_INTERVAL = timedelta(seconds=5)
+POLLS_PER_SECOND = 10
+"""The budget that all running deployments share, until each has reached the longest interval."""
 
 
 class Suspended(Exception):
@@ -75,9 +77,11 @@ def lease_end() -> datetime:
 
 
 def poll_interval(waited: timedelta) -> timedelta:
-    """Return the time until the next poll. It grows with the wait, so slow rollouts cost little."""
+    """Return the time until the next poll. It grows with the wait and with the number of deployments."""
+    running = Deployment.objects.filter(state=DeploymentState.RUNNING).count()
+    fair_share = timedelta(seconds=running / POLLS_PER_SECOND)
     longest = min(MAX_POLL_INTERVAL, timedelta(seconds=settings.CARRY_OUT_LEASE_SECONDS / 3))
-    return min(max(waited / 3, MIN_POLL_INTERVAL), longest)
+    return min(max(waited / 3, fair_share, MIN_POLL_INTERVAL), longest)
 
 
 def plain(sentence: str) -> str:

@@ -10,9 +10,11 @@ from django.utils import timezone
 
 from audit.models import Event
 from catalog.models import the_portal
+from deployments.actions.claim import claim
 from deployments.actions.create_cluster import create_cluster
 from deployments.actions.note_no_answer import LONGEST_PAUSE, pause_after
 from deployments.carry_out import carry_out
+from deployments.executors.work import poll_interval
 from deployments.models import Deployment
 from deployments.observation.lookout import Pace
 from deployments.observation.watcher import WatchingProcess
@@ -73,6 +75,16 @@ def test_watch_event_resumes_a_deployment_before_its_timer(suspended, api):
     finally:
         watcher.leave()
     assert run(suspended).state == "succeeded"
+
+
+def test_poll_interval_grows_with_the_wait_and_the_number_of_deployments(ground, settings):
+    settings.CARRY_OUT_LEASE_SECONDS = 30
+    intervals = [poll_interval(timedelta(seconds=waited)).total_seconds() for waited in (0, 6, 600)]
+    assert intervals == [0.2, 2, 5]
+    release = ground.sealed(ground.version())
+    for environment in add_environments(ground, 3):
+        claim(ground.request(release=release, environment=environment).number, worker="celery@one")
+    assert poll_interval(timedelta(0)).total_seconds() == 0.3
 
 
 def test_retry_backoff_is_capped_after_many_attempts(settings):
