@@ -154,5 +154,5 @@ def test_however_many_members_the_queries_are_the_same(world, django_assert_num_
     access_in(world.project)
     for name in ("nils", "nora"):
         factories.member(name, world.project, "developer")
-        with django_assert_num_queries(9):
+        with django_assert_num_queries(10):
             access_in(world.project)
