@@ -153,7 +153,7 @@ class EnvironmentPage(EnvironmentPart):
                     "policy_activations", condition=Q(policy_activations__ended_at=None)
                 ),
             )
-            .select_related("activation__policy_version__policy", "activation__activated_by")
+            .select_related("activation__policy_version__policy", "activation__activated_by")  # type: ignore[misc]  # FilteredRelation
         )
 
     @property
