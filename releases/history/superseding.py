@@ -1,6 +1,6 @@
 """When the cause of an automatic rollback has been replaced."""
 
-from catalog.models.user import PORTAL_USERNAME
+from audit.the_log import PORTAL_USERNAME
 from releases.history.timeline import Timeline
 from releases.models import ChangeKind, ChangeRequest
 

@@ -2,11 +2,12 @@
 
 from typing import Final
 
-from django.db.models import Max, Min, Q, QuerySet, Subquery
+from django.db.models import Max, Min, Q, Subquery
 
 from catalog.errors import WrongMoment
 from catalog.models import Artifact, ArtifactKind, Environment
 from deployments.models import Deployment, DeploymentState, StepVerb, WorkloadBinding
+from deployments.models.deployment import DeploymentQuerySet
 from integrations.signals.models import Reaction, Signal
 from models_registry.models import RegisteredModel
 from releases.history import Deployed, Timeline
@@ -53,7 +54,7 @@ def find_subject(signal: Signal, environment: Environment, timeline: Timeline) -
     return matches[0]
 
 
-def deployments_of(environment: Environment, subject: Artifact | None) -> QuerySet[Deployment]:
+def deployments_of(environment: Environment, subject: Artifact | None) -> DeploymentQuerySet:
     """Return the deployments that contain the subject; all of them if there is no subject."""
     deployments = Deployment.objects.filter(environment=environment)
     if subject is None:
