@@ -98,7 +98,8 @@ def approvers_of(
     represents: dict[int, set[int]] = defaultdict(set)
     for person, time in times.items():
         for membership_id in delegations.memberships_used_by(person, time):
-            if (membership := memberships.get(membership_id)) and membership.user_id in permitted:
+            membership = memberships.get(membership_id)
+            if membership and membership.user_id and membership.user_id in permitted:
                 roles[person].add(membership.role.slug)
                 if Permission.APPROVE_CHANGE.codename in membership.role.permissions:
                     represents[person].add(membership.user_id)

@@ -134,10 +134,10 @@ def require_independent_verifier(change_request: ChangeRequest, user: User) -> N
 
 def _acts(change_request: ChangeRequest) -> list[tuple[int, datetime]]:
     release = change_request.release
+    sealed_at: datetime | None = release.sealed_at  # None in a dry run, whose release is not saved
     return [
         (change_request.requested_by_id, change_request.requested_at),
-        # A dry run evaluates a release that is not saved.
-        (release.sealed_by_id, release.sealed_at or change_request.requested_at),
+        (release.sealed_by_id, sealed_at or change_request.requested_at),
     ]
 
 

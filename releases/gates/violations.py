@@ -80,8 +80,8 @@ def _measure(condition: str, variables: Mapping[str, Json]) -> tuple[str, float]
     threshold = _THRESHOLD.fullmatch(condition.strip("() "))
     match values:
         case [int() | float() as value] if threshold:
-            return condition, abs(value - float(threshold["bound"]))
-    return f"{condition} (values {fingerprint(values)})", 1
+            return f"margin by which {condition} fails", abs(value - float(threshold["bound"]))
+    return f"failed condition {condition} (values {fingerprint(values)})", 1
 
 
 def _read(reference: Reference, variables: Mapping[str, Json]) -> Json:

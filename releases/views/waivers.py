@@ -114,7 +114,7 @@ class WaiveGate(FormPage):
             reevaluate(self.change_request.number, by=the_portal())
             self.change_request.refresh_from_db()
             data = self.request.POST.copy()
-            data["statement_digest"] = error.extra["statement_digest"]
+            data["statement_digest"] = str(error.extra["statement_digest"])
             form = self.form(data)
             form.full_clean()
         return super().refused(error, form)
