@@ -16,15 +16,22 @@ from django.db import DatabaseError, InterfaceError
 from deployments.actions.begin_putting_back import begin_putting_back
 from deployments.actions.claim import claim
 from deployments.actions.come_back_later import come_back_later
-from deployments.actions.fail import fail
+from deployments.actions.fail import end_as_errored, fail
 from deployments.actions.finish import finish
 from deployments.actions.let_go import let_go
 from deployments.actions.note_no_answer import note_no_answer
 from deployments.actions.wait_for_word import wait_for_word
 from deployments.executors.port import DefiniteNo, Done, Later, NoAnswer, Waits
 from deployments.executors.registry import executor_of
-from deployments.executors.work import LeaseLost, MayNotGoOn, StoppedByFreeze, Suspended, Work
-from deployments.models import Target
+from deployments.executors.work import (
+    LeaseLost,
+    MayNotGoOn,
+    OutcomeUnknown,
+    StoppedByFreeze,
+    Suspended,
+    Work,
+)
+from deployments.models import Deployment, Target
 from deployments.queue import models_about_to_go
 from models_registry.last_look import confirm
 
@@ -43,9 +50,11 @@ def carry_out(number: int, *, worker: str) -> datetime | None:
     """
     if not confirm(models_about_to_go(number)):
         return None  # another worker looks; the sweep comes again
+    is_resumed = Deployment.objects.unfinished().filter(change_request=number).exists()
     work = claim(number, worker=worker)
     if work is None:
         return None
+    work.is_resumed = is_resumed
     try:
         return _take_turn(work)
     except LeaseLost as lost:
@@ -73,6 +82,8 @@ def _take_turn(work: Work) -> datetime | None:
     except Suspended as suspended:
         come_back_later(work, suspended.resume_at)
         return suspended.resume_at
+    except OutcomeUnknown as unknown:
+        end_as_errored(work, why=str(unknown))
     except NoAnswer as silence:
         note_no_answer(work, why=silence.sentence)
     return None

@@ -22,6 +22,18 @@ def fail(work: Work, *, refusals: list[str]) -> None:
     endings.fail(deployment, why=" ".join([deployment.reason, *(refusals or _outlook(deployment))]))
 
 
+@transaction.atomic(durable=True)
+def end_as_errored(work: Work, *, why: str) -> None:
+    """End a deployment whose outcome is unknown.
+
+    Raises:
+        LeaseLost: another worker holds it.
+    """
+    deployment = Deployment.objects.lock_with_request(work.deployment.pk)
+    work.still_leased(deployment)
+    endings.give_up(deployment, why=why)
+
+
 def _outlook(deployment: Deployment) -> list[str]:
     put_back = deployment.steps.filter(verb=StepVerb.PUT_BACK, state=StepState.DONE)
     if put_back.exists():

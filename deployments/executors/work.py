@@ -29,6 +29,7 @@ from deployments.models import (
 from releases import progress
 from releases.bars import bars_on, standing
 from releases.calendar.environment_calendar import calendar_for
+from releases.clearance import check_clearance
 from releases.models import ChangeRequest
 from releases.states import ChangeRequestState
 
@@ -71,6 +72,10 @@ class StoppedByFreeze(MayNotGoOn):
     """A freeze began that takes back what is under way."""
 
 
+class OutcomeUnknown(Exception):
+    """The deployment must stop, but an earlier call may have reached the target and cannot be undone."""
+
+
 def lease_end() -> datetime:
     """Return until when a lease that is given now holds."""
     return timezone.now() + timedelta(seconds=settings.CARRY_OUT_LEASE_SECONDS)
@@ -96,12 +101,14 @@ class Work:
     Attributes:
         deployment: as it was when the work was taken up.
         steps: in order; kept up to date by the writes below.
+        is_resumed: whether an earlier turn started the deployment.
     """
 
     def __init__(self, deployment: Deployment) -> None:
         self.deployment = deployment
         self.holder = deployment.lease_holder
         self.steps = list(deployment.steps.all())
+        self.is_resumed = False
         self._kept = time.monotonic()
         self._seen_free = float("-inf")
 
@@ -172,6 +179,21 @@ class Work:
         """
         with self.leased():
             self._refuse_to_go_on()
+
+    def require_clearance(self) -> None:
+        """Call before the first change to the target. The clearance of an earlier turn is no longer valid.
+
+        Raises:
+            MayNotGoOn: the request may not be deployed now.
+        """
+        if not self.is_resumed:
+            return
+        self.confirm()
+        if reasons := check_clearance(self.change_request).reasons:
+            raise MayNotGoOn(
+                f"The deployment was delayed and is no longer cleared. {' '.join(reasons)} "
+                "Submit a new change request."
+            )
 
     def _refuse_to_go_on(self, *, within: float = 0.0) -> None:
         """Refuse to go on with what was barred meanwhile, or where a freeze began that takes it back.

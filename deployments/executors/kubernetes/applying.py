@@ -26,7 +26,10 @@ def apply(work: Work, cluster: ServingCluster, placements: Sequence[Placement]) 
     """
     by_name = {placement.name: placement for placement in placements}
     before = work.step(StepVerb.PLAN).record["before"]
-    for step in work.open(StepVerb.APPLY):
+    steps = work.open(StepVerb.APPLY)
+    if len(steps) == len(placements):  # no apply is known to have succeeded
+        work.require_clearance()
+    for step in steps:
         placement = by_name[step.workload]
         _refuse_late(work, placement)
         is_first, is_only = step.started_at is None, not work.has_changed_something

@@ -4,7 +4,13 @@ from collections.abc import Mapping
 from typing import Any, Final
 from urllib.parse import urlsplit
 
-from audit.outgoing import OutgoingRefused, OutgoingUnavailable, check_url, resolve
+from audit.outgoing import (
+    OutgoingRefused,
+    OutgoingUnavailable,
+    OutgoingUnreached,
+    check_url,
+    resolve,
+)
 from deployments.audit_events import DeploymentEvent
 from deployments.errors import TargetRefused
 from deployments.executors.fields import AddressField, TargetField
@@ -17,8 +23,8 @@ from deployments.executors.port import (
     Waits,
 )
 from deployments.executors.webhook.calling import call, secret_of
-from deployments.executors.work import Work
-from deployments.models import StepVerb, Target
+from deployments.executors.work import MayNotGoOn, OutcomeUnknown, Work
+from deployments.models import DeploymentStep, StepState, StepVerb, Target
 from releases.models import ChangeRequest
 
 HTTPS: Final = 443
@@ -100,11 +106,31 @@ class WebhookExecutor(Executor):
     def advance(self, work: Work) -> Waits:
         """Call, unless the call was already taken."""
         for step in work.open(StepVerb.CALL):
-            work.begin(step)
-            call(work)
+            _call_if_cleared(work, step)
             host = check_url(work.target.webhook_url)
             work.done(step, f"{host} took the call.", event=DeploymentEvent.CALLED_OUT, host=host)
         return Waits()
+
+
+def _call_if_cleared(work: Work, step: DeploymentStep) -> None:
+    """Call the receiver, and track whether an unanswered call may have reached it."""
+    may_have_arrived = step.record.get("may_have_arrived", step.state == StepState.RUNNING)
+    try:
+        work.require_clearance()
+    except MayNotGoOn as error:
+        if not may_have_arrived:
+            raise
+        raise OutcomeUnknown(
+            f"{error.sentence} An earlier call may have reached the executor, so check what is deployed."
+        ) from error
+    work.begin(step)
+    work.remember(step, may_have_arrived=True)
+    try:
+        call(work)
+    except NoAnswer as error:
+        if isinstance(error.__cause__, OutgoingUnreached):
+            work.remember(step, may_have_arrived=may_have_arrived)
+        raise
 
 
 EXECUTOR: Final = WebhookExecutor()
