@@ -27,7 +27,7 @@ found_python = python=$$($(find_python)); \
 ready = $(found_python) requirements/install.py
 
 .PHONY: help base dev mlflow run run-mlflow stop test test-mlflow coverage lint format schema bench \
-	test-cluster lock reset
+	test-cluster soak drills lock reset
 
 help:  ## Say what there is
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 16
@@ -61,6 +61,15 @@ test-mlflow: dev  ## Run the tests of the model registry against a real MLflow s
 	@$(found_python) requirements/install_mlflow.py \
 	  || { echo "gatehouse: skipped: MLflow's own server could not be installed (the words above say why)."; exit 0; }; \
 	  MLFLOW_PYTHON="$(CURDIR)/.venv-mlflow/bin/python" $(PY) -m pytest tests/mlflow $(ARGS)
+
+# A failure prints its steps; `make soak SOAK_SEED=…` repeats it.
+SOAK_RUNS ?= 60
+SOAK_SEED ?= $(shell date +%s)
+soak: dev  ## Test the guarantees with random sequences of actions: make soak SOAK_RUNS=500
+	@seed=$(SOAK_SEED); echo "gatehouse: seed $$seed"; SOAK_RUNS=$(SOAK_RUNS) SOAK_SEED=$$seed \
+	  $(PY) -m pytest tests/guarantees/test_state_machine.py
+
+drills: soak  ## Run the checks that are too long for CI
 
 coverage: dev  ## Run the test suite and fail below 95 % of lines and branches
 	@$(PY) -m pytest -n $(WORKERS) --cov --cov-report=term:skip-covered

@@ -1,0 +1,120 @@
+"""The project, people and policies that every run of the state machine starts with."""
+
+from catalog.actions.add_identity import add_identity
+from catalog.actions.create_role import create_role
+from catalog.actions.create_team import create_team
+from catalog.actions.deactivate_person import deactivate_person
+from catalog.actions.give_membership import give_membership
+from catalog.actions.set_portal_permissions import set_portal_permissions
+from catalog.models import Role
+from catalog.permissions import PortalPermission
+from deployments.actions.set_target import TargetSpec, set_target
+from integrations.signals.actions.create_source import create_source
+from releases.actions.activate_policy import activate_policy
+from releases.actions.create_policy import create_policy
+from releases.actions.publish_policy import publish_policy
+from releases.actions.save_policy_version import save_policy_version
+from tests import factories
+from tests.guarantees.ledger import Policy, Rules
+from tests.guarantees.oracle import COMPANY_CALENDAR_MANAGER, POLICY_EDITORS
+
+ROLES = {
+    "tom": {"developer"},
+    "sam": {"developer", "security"},
+    "sofia": {"security"},
+    "selin": {"security"},
+    "rashid": {"risk"},
+    "rita": {"risk"},
+    "priya": {"release-manager"},
+    "otto": {"operator"},
+    "olivia": {"operator"},
+    "oskar": {"project-admin"},
+    "paula": {"project-admin"},
+    "ines": {"product-owner"},
+    COMPANY_CALENDAR_MANAGER: {"release-manager"},
+}
+CI = "payments-ci"
+
+ON_CALL = (("operator", 1),)
+BOTH_GATES = frozenset({"tests", "scan"})
+POLICIES = {
+    policy.name: policy
+    for policy in [
+        Policy("two-from-security", BOTH_GATES, (("security", 2),), ON_CALL, ON_CALL),
+        Policy("patches", BOTH_GATES, (("security", 1),), None, (), allows_standard_patches=True),
+        Policy("no-approvers", frozenset(), ()),
+    ]
+}
+BASELINE = Policy("company", frozenset({"scan"}), (("risk", 1),), rollback_rules=ON_CALL)
+
+GATES = {
+    "tests": {"evidence": "junit", "expression": "evidence.failed == 0 && evidence.errors == 0"},
+    "scan": {
+        "evidence": "vulnerabilities",
+        "expression": "evidence.critical == 0",
+        "max_age_hours": 72,
+    },
+}
+
+
+class Company:
+    """Created once. Each run changes it inside a savepoint."""
+
+    def __init__(self) -> None:
+        admin = factories.admin()
+        self.project = factories.project(environments=[("production", "production")])
+        self.environment = self.project.environments.get()
+        self.users = {name: factories.person(name) for name in ROLES}
+        self.users[CI] = factories.service_account(self.project, CI).user
+        for name, roles in ROLES.items():
+            for role in Role.objects.filter(slug__in=roles):
+                give_membership(self.project, role=role, user=self.users[name], by=admin)
+        portal_permissions = {
+            COMPANY_CALENDAR_MANAGER: PortalPermission.MANAGE_WHOLE_CALENDAR,
+            "selin": PortalPermission.MANAGE_PEOPLE,
+            **dict.fromkeys(POLICY_EDITORS, PortalPermission.EDIT_POLICIES),
+        }
+        for name, permission in portal_permissions.items():
+            set_portal_permissions(self.users[name], permissions=[permission.value], by=admin)
+        self._add_indirect_approvers()
+        self.versions = {policy: _publish(policy) for policy in [*POLICIES.values(), BASELINE]}
+        activate_policy(self.environment, self.versions[POLICIES["no-approvers"]], by=admin)
+        set_target(self.environment, TargetSpec(executor="manual"), by=admin)
+        self.alert_source, _ = create_source(
+            name="monitor", kind="alertmanager", project=self.project, reaction="rollback", by=admin
+        )
+
+    def _add_indirect_approvers(self) -> None:
+        """Add what an edit could turn into an approver: a team, a role, a deactivated account."""
+        admin, security = factories.admin(), Role.objects.get(slug="security")
+        self.security_team = create_team(slug="security", name="Security", by=admin)
+        give_membership(self.project, role=security, team=self.security_team, by=admin)
+        create_role(slug="observer", title="Observer", permissions=["view_project"], by=admin)
+        factories.member("vera", self.project, "observer")
+        self.former_approver = factories.member("felix", self.project, "security")
+        deactivate_person(self.former_approver, by=admin)
+        fields = {"kind": "email", "value": "sam@example.org"}
+        self.second_identity = add_identity(self.users["sam"], **fields, by=admin)
+
+
+def _publish(policy: Policy):
+    document = {
+        "schema": "gatehouse.policy/v1",
+        "gates": [{"name": name, **GATES[name]} for name in sorted(policy.gates)],
+        "approvals": _build_rules(policy.rules),
+        "separation_of_duties": {"unknown_authors": "allow"},
+    }
+    for kind, rules in [("emergency", policy.emergency_rules), ("rollback", policy.rollback_rules)]:
+        if rules is not None:
+            document[kind] = {"approvals": _build_rules(rules)}
+    if policy.allows_standard_patches:
+        document["standard"] = {"largest_jump": "patch"}
+    admin = factories.admin()
+    draft = save_policy_version(
+        create_policy(name=policy.name, by=admin), document=document, by=admin
+    )
+    return publish_policy(draft, by=admin)
+
+
+def _build_rules(rules: Rules) -> list[dict]:
+    return [{"name": role, "roles": [role], "required": count} for role, count in rules]

@@ -1,0 +1,171 @@
+"""What happened in one environment, as the state machine recorded it from its own inputs.
+
+The oracle reads only this. Nothing here imports or queries Gatehouse.
+"""
+
+from dataclasses import dataclass, field
+from datetime import datetime
+
+Rules = tuple[tuple[str, int], ...]
+"""Approval rules: a role, and how many people with that role must approve."""
+
+
+@dataclass(frozen=True)
+class Policy:
+    name: str
+    gates: frozenset[str]
+    rules: Rules
+    emergency_rules: Rules | None = None
+    rollback_rules: Rules | None = None
+    allows_standard_patches: bool = False
+
+
+@dataclass(frozen=True)
+class Report:
+    """The newest report that a gate reads; ``problems`` are failed tests or critical CVEs."""
+
+    problems: frozenset[str]
+    uploaded_by: str
+    uploaded_at: datetime
+
+
+@dataclass(eq=False)
+class Build:
+    """Content, identified by digest. Builds are numbered in the order they were made."""
+
+    number: int
+    author: str
+    reports: dict[str, Report] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
+class Decision:
+    """Who approved, waived or overrode, and whom they were a delegate for at that time."""
+
+    user: str
+    delegated_roles: frozenset[tuple[str, str]]
+    """Pairs of the absent user and the role."""
+
+
+@dataclass(frozen=True)
+class Approval(Decision):
+    reviewed: tuple
+    """Policies, target and reports at that time."""
+    running: Build | None
+
+
+@dataclass(frozen=True)
+class Waiver(Decision):
+    gate: str
+    problems: frozenset[str] | None
+    """None if there was no current report."""
+    expires_at: datetime
+
+
+@dataclass(frozen=True)
+class Override(Decision):
+    restrictions: frozenset[str]
+    was_protected: bool
+
+
+@dataclass
+class Alert:
+    artifact: str
+    started_under: Build | None
+    is_firing: bool = True
+
+
+@dataclass
+class Request:
+    build: Build
+    label: str
+    kind: str
+    requester: str
+    release_creator: str
+    alert: Alert | None = None
+    approvals: list[Approval] = field(default_factory=list)
+    waivers: list[Waiver] = field(default_factory=list)
+    overrides: list[Override] = field(default_factory=list)
+    used_by_run: str | None = None
+    run_cleared_at: datetime | None = None
+    is_closed: bool = False
+    deployed_at: datetime | None = None
+
+
+@dataclass
+class Period:
+    """A freeze, a change window or a lock."""
+
+    name: str
+    kind: str
+    starts_at: datetime
+    ends_at: datetime
+    is_company_wide: bool = False
+    tiers: tuple[str, ...] = ()
+    exempts: tuple[str, ...] = ()
+
+
+@dataclass
+class Delegation:
+    absent: str
+    delegate: str
+    role: str
+    ends_at: datetime
+
+
+@dataclass
+class Ledger:
+    now: datetime
+    roles: dict[str, set[str]]
+    policy: Policy
+    baseline: Policy | None = None
+    """Applies to the production tier."""
+    tier: str = "production"
+    target: int = 0
+    is_protected: bool = False
+    requests: dict[int, Request] = field(default_factory=dict)
+    periods: list[Period] = field(default_factory=list)
+    delegations: list[Delegation] = field(default_factory=list)
+    quarantined: set[Build] = field(default_factory=set)
+    rejected: set[Build] = field(default_factory=set)
+    rolled_back: set[Build] = field(default_factory=set)
+    deployed: list[Request] = field(default_factory=list)
+    in_progress: int | None = None
+    is_pinned: bool = False
+
+    @property
+    def running(self) -> Build | None:
+        return self.deployed[-1].build if self.deployed else None
+
+    @property
+    def policies(self) -> list[Policy]:
+        applies = self.baseline is not None and self.tier == "production"
+        return [self.policy, self.baseline] if applies else [self.policy]
+
+    @property
+    def gates(self) -> frozenset[str]:
+        return frozenset().union(*(policy.gates for policy in self.policies))
+
+    def get_delegated_roles(self, user: str) -> frozenset[tuple[str, str]]:
+        return frozenset(
+            (delegation.absent, delegation.role)
+            for delegation in self.delegations
+            if delegation.delegate == user
+            and self.now < delegation.ends_at
+            and delegation.role in self.roles[delegation.absent]
+        )
+
+    def get_reviewed_inputs(self, build: Build) -> tuple:
+        reports = {gate: report.problems for gate, report in build.reports.items()}
+        read = tuple(reports.get(gate) for gate in sorted(self.gates))
+        return (tuple(self.policies), self.target, self.tier, read)
+
+    def record_success(self, request: Request) -> None:
+        if request.kind == "rollback":
+            self.is_pinned = True
+            if self.running not in {None, request.build}:
+                self.rolled_back.add(self.running)
+        self.rolled_back.discard(request.build)
+        self.rejected.discard(request.build)
+        request.deployed_at = self.now
+        self.deployed.append(request)

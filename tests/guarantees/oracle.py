@@ -1,0 +1,226 @@
+"""Guarantees G1 to G5, written from docs/guarantees.md and independent of the code that enforces them.
+
+The oracle states what must be true whenever a change is cleared to deploy. Gatehouse may be stricter.
+"""
+
+import re
+from collections.abc import Iterator
+from datetime import timedelta
+from itertools import permutations
+
+from tests.guarantees.ledger import Approval, Decision, Ledger, Period, Policy, Request, Rules
+
+MAX_SCAN_AGE = timedelta(hours=72)
+RUN_TIMEOUT = timedelta(minutes=30)
+ARTIFACT = "payments-api"
+COMPANY_CALENDAR_MANAGER = "cora"
+POLICY_EDITORS = ["rashid", "rita"]
+
+
+def find_violations(ledger: Ledger, number: int) -> list[str]:
+    """Return the reasons why the change request must not deploy now."""
+    return [
+        *_check_turn(ledger, number),
+        *find_calendar_violations(ledger, number),
+        *find_approval_violations(ledger, number),
+    ]
+
+
+def find_calendar_violations(ledger: Ledger, number: int) -> list[str]:
+    return list(_check_calendar(ledger, ledger.requests[number]))
+
+
+def find_approval_violations(ledger: Ledger, number: int) -> list[str]:
+    request = ledger.requests[number]
+    violations = list(_check_alert(ledger, request))
+    for policy in ledger.policies:
+        violations += _check_gates(ledger, request, policy)
+        violations += _check_approvals(ledger, request, policy)
+    return violations
+
+
+def get_effective_kind(ledger: Ledger, request: Request) -> str:
+    """Only a return to an earlier good state is a rollback."""
+    was_deployed = any(earlier.build is request.build for earlier in ledger.deployed)
+    is_good = was_deployed and request.build not in ledger.rolled_back
+    return "promotion" if request.kind == "rollback" and not is_good else request.kind
+
+
+def is_standard(ledger: Ledger, request: Request) -> bool:
+    if request.kind != "promotion" or not ledger.deployed:
+        return False
+    if request.build is ledger.running:
+        return True
+    if request.build in ledger.rejected | ledger.rolled_back:
+        return False
+    old = re.fullmatch(r"(\d+\.\d+)\.(\d+)(-.*)?", ledger.deployed[-1].label)
+    new = re.fullmatch(r"(\d+\.\d+)\.(\d+)", request.label)
+    return bool(old and new and old[1] == new[1] and int(new[2]) >= int(old[2]))
+
+
+def find_restrictions(ledger: Ledger, kind: str) -> set[str]:
+    """Return the names of the freezes, locks and closed change windows that apply now."""
+    periods = [period for period in ledger.periods if applies_to_tier(period, ledger.tier)]
+    active = [period for period in periods if period.starts_at <= ledger.now < period.ends_at]
+    names = {
+        period.name for period in active if period.kind != "window" and kind not in period.exempts
+    }
+    for is_company_wide, name in [(True, "company windows"), (False, "project windows")]:
+        windows = [
+            period
+            for period in periods
+            if period.kind == "window" and period.is_company_wide == is_company_wide
+        ]
+        if kind == "promotion" and windows and not any(window in active for window in windows):
+            names.add(name)
+    return names
+
+
+def find_overridable(ledger: Ledger, user: str) -> frozenset[str]:
+    """Return the current restrictions that the user's override can cover."""
+    company = {period.name for period in ledger.periods if period.is_company_wide}
+    forbidden = set() if user == COMPANY_CALENDAR_MANAGER else company | {"company windows"}
+    return frozenset(find_restrictions(ledger, "promotion") - forbidden)
+
+
+def find_escaped_rules(ledger: Ledger, user: str, tier: str) -> list[str]:
+    """Return the freezes and windows that a new tier escapes although the user may not change them."""
+    return [
+        f"G3: escapes {period.name}"
+        for period in ledger.periods
+        if ledger.now < period.ends_at
+        and applies_to_tier(period, ledger.tier)
+        and not applies_to_tier(period, tier)
+        and not may_change_period(ledger, user, period)
+    ]
+
+
+def applies_to_tier(period: Period, tier: str) -> bool:
+    return not period.tiers or tier in period.tiers
+
+
+def may_change_period(ledger: Ledger, user: str, period: Period) -> bool:
+    if period.is_company_wide:
+        return user == COMPANY_CALENDAR_MANAGER
+    roles = ledger.roles[user] | {role for _, role in ledger.get_delegated_roles(user)}
+    return bool(roles & {"release-manager", "project-admin"})
+
+
+def is_weaker(new: Policy, old: Policy) -> bool:
+    fewer_approvers = any(dict(new.rules).get(role, 0) < count for role, count in old.rules)
+    return fewer_approvers or not old.gates <= new.gates
+
+
+def _check_turn(ledger: Ledger, number: int) -> Iterator[str]:
+    if ledger.requests[number].is_closed:
+        yield "G1: the request is closed"
+    if ledger.in_progress in {None, number}:
+        return
+    cleared_at = ledger.requests[ledger.in_progress].run_cleared_at
+    if cleared_at is None or ledger.now - cleared_at < RUN_TIMEOUT:
+        yield "G1: another deployment is in progress"
+
+
+def _check_calendar(ledger: Ledger, request: Request) -> Iterator[str]:
+    kind = get_effective_kind(ledger, request)
+    overridden = {
+        name
+        for override in request.overrides
+        if not (override.was_protected and override.user == request.requester)
+        for name in override.restrictions
+    }
+    for name in sorted(find_restrictions(ledger, kind) - overridden):
+        yield f"G1: {name} blocks a {kind}"
+    if ledger.is_pinned and kind == "promotion":
+        yield "G1: the environment is pinned"
+    if request.build in ledger.quarantined:
+        yield "G1: the content is quarantined"
+
+
+def _check_gates(ledger: Ledger, request: Request, policy: Policy) -> Iterator[str]:
+    is_rollback = get_effective_kind(ledger, request) == "rollback"
+    for gate in sorted(policy.gates):
+        report = request.build.reports.get(gate)
+        is_expired = report and gate == "scan" and ledger.now - report.uploaded_at > MAX_SCAN_AGE
+        is_unknown = report is None or (is_expired and not is_rollback)
+        if not is_unknown and not report.problems:
+            continue
+        waivers = [
+            waiver
+            for waiver in request.waivers
+            if waiver.gate == gate
+            and ledger.now < waiver.expires_at
+            and (policy is ledger.policy or waiver.user in POLICY_EDITORS)
+            and not _is_involved(ledger, request, waiver)
+        ]
+        if not any(_covers(waiver.problems, report, is_expired) for waiver in waivers):
+            yield f"G5: no valid waiver covers the {gate} gate of {policy.name}"
+
+
+def _covers(waived: frozenset[str] | None, report, is_expired) -> bool:
+    if waived is None:
+        return report is None or is_expired
+    return report is not None and report.problems <= waived
+
+
+def _check_alert(ledger: Ledger, request: Request) -> Iterator[str]:
+    if request.alert is None:
+        return
+    if not request.alert.is_firing:
+        yield "G4: the alert that requested this rollback is resolved"
+    if request.alert.artifact not in {"", ARTIFACT}:
+        yield "G4: the alert is about another artifact"
+    if request.alert.started_under is not ledger.running:
+        yield "G4: the alert started under other content"
+
+
+def _check_approvals(ledger: Ledger, request: Request, policy: Policy) -> Iterator[str]:
+    if policy.allows_standard_patches and is_standard(ledger, request):
+        return
+    special = {"emergency": policy.emergency_rules, "rollback": policy.rollback_rules}
+    rules = special.get(get_effective_kind(ledger, request))
+    rules = policy.rules if rules is None else rules
+    valid = {
+        approval.user: approval
+        for approval in request.approvals
+        if _is_current(ledger, request, approval) and not _is_involved(ledger, request, approval)
+    }
+    if not _is_met(ledger, rules, list(valid.values())):
+        yield f"G2: {policy.name} requires {rules}; valid approvals: {sorted(valid)}"
+
+
+def _is_current(ledger: Ledger, request: Request, approval: Approval) -> bool:
+    """Nothing that was reviewed has changed, and nothing newer was deployed in the meantime."""
+    running = ledger.running
+    overtaken = running not in {None, approval.running} and running.number > max(
+        request.build.number, approval.running.number if approval.running else 0
+    )
+    return approval.reviewed == ledger.get_reviewed_inputs(request.build) and not overtaken
+
+
+def _is_involved(ledger: Ledger, request: Request, decision: Decision) -> bool:
+    build = request.build
+    involved = {request.requester, request.release_creator}
+    involved |= {build.reports[gate].uploaded_by for gate in ledger.gates & build.reports.keys()}
+    if all(earlier.build.number < build.number for earlier in ledger.deployed):
+        involved.add(build.author)
+    return bool(involved & _get_identities(decision))
+
+
+def _get_identities(decision: Decision) -> set[str]:
+    return {decision.user, *(absent for absent, _ in decision.delegated_roles)}
+
+
+def _is_met(ledger: Ledger, rules: Rules, approvals: list[Approval]) -> bool:
+    """Try every assignment of approvals to seats. A user and their delegate fill one seat."""
+    seats = [role for role, count in rules for _ in range(count)]
+    return any(
+        all(_has_role(ledger, approval, role) for approval, role in zip(chosen, seats, strict=True))
+        and not any(one.user in _get_identities(other) for one, other in permutations(chosen, 2))
+        for chosen in permutations(approvals, len(seats))
+    )
+
+
+def _has_role(ledger: Ledger, approval: Approval, role: str) -> bool:
+    delegated = {delegated_role for _, delegated_role in approval.delegated_roles}
+    return role in ledger.roles[approval.user] | delegated

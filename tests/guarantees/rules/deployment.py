@@ -1,0 +1,152 @@
+"""The two ways in which a change is cleared, a worker and a CI gate, and what comes after."""
+
+from datetime import timedelta
+
+from hypothesis import strategies as st
+
+from catalog.actions.expire_memberships import expire_memberships
+from catalog.actions.settle_deputies import settle_deputies
+from catalog.models import the_portal
+from deployments.actions.attest import attest
+from deployments.carry_out import carry_out
+from deployments.models import Deployment
+from integrations.deployment_gates.actions.ask import ask, ask_again
+from integrations.deployment_gates.actions.report_result import report_result
+from integrations.deployment_gates.models import GateRequest
+from releases.actions.approve import approve
+from releases.actions.reevaluate import reevaluate
+from releases.models import ChangeRequest
+from releases.states import FINAL, OPEN
+from tests.guarantees import oracle
+from tests.guarantees.company import CI
+from tests.guarantees.ledger import Approval
+from tests.guarantees.rules.base import INDEXES, BaseRules, pick, step
+
+
+def get_commit(build) -> str:
+    return f"{build.number:040x}"
+
+
+class DeploymentRules(BaseRules):
+    approval_order: list[str]
+
+    def get_open_requests(self) -> list[int]:
+        requests = ChangeRequest.objects.filter(state__in=OPEN).order_by("number")
+        return list(requests.values_list("number", flat=True))
+
+    def ask_ci_gate(self, number: int, run: str = "probe") -> bool:
+        commit = get_commit(self.ledger.requests[number].build)
+        arguments = {"run": f"{run}-{number}", "commit": commit, "change_request": f"CR-{number}"}
+        response = ask(self.environment, **arguments, by=self.company.users[CI])
+        self.has_changed = True  # asking can end a run that timed out
+        if response.decision == "approved":
+            self.check(oracle.find_violations(self.ledger, number), f"The gate cleared CR-{number}")
+        return response.decision == "approved"
+
+    def start_worker(self, number: int) -> bool:
+        if self.ledger.in_progress == number:
+            return False
+        carry_out(number, worker="worker")
+        has_started = Deployment.objects.filter(change_request=number).exists()
+        if has_started:
+            self.check(oracle.find_violations(self.ledger, number), f"A worker started CR-{number}")
+        return has_started
+
+    def run_workers_and_approve(self) -> None:
+        """Evaluate the open requests and collect their approvals."""
+        expire_memberships()
+        settle_deputies()
+        for number in self.get_open_requests():
+            request = reevaluate(number, by=the_portal())
+            if request.state == "awaiting_approval":
+                self.collect_approvals(request)
+        closed = ChangeRequest.objects.filter(state__in=FINAL)
+        for number in closed.values_list("number", flat=True):
+            self.ledger.requests[number].is_closed = True
+            if self.ledger.in_progress == number:  # its run did not report in time
+                self.ledger.in_progress = None
+
+    def collect_approvals(self, change_request: ChangeRequest) -> None:
+        """Everyone whom Gatehouse asks approves. Delegates and involved users go first."""
+        request = self.ledger.requests[change_request.number]
+        reports = request.build.reports.values()
+        suspects = {request.requester, request.release_creator, request.build.author}
+        suspects |= {report.uploaded_by for report in reports}
+        suspects |= {delegation.absent for delegation in self.ledger.delegations}
+        delegates = {delegation.delegate for delegation in self.ledger.delegations}
+        order = sorted(
+            self.approval_order, key=lambda user: (user not in delegates, user not in suspects)
+        )
+        for user in order:
+            if self.company.users[user].pk in change_request.waiting_for:
+                change_request = self.approve(user, change_request) or change_request
+
+    def approve(self, user: str, change_request: ChangeRequest) -> ChangeRequest | None:
+        digest = change_request.statement.digest
+        result = self.act(user, approve, change_request.number, statement_digest=digest)
+        if result:
+            ledger, request = self.ledger, self.ledger.requests[change_request.number]
+            reviewed = ledger.get_reviewed_inputs(request.build)
+            approval = Approval(user, ledger.get_delegated_roles(user), reviewed, ledger.running)
+            request.approvals.append(approval)
+        return result
+
+    def ship(self, number: int | None, result: str = "succeeded") -> None:
+        if number is not None and self.start_worker(number):
+            self.ledger.in_progress = number
+            self.finish_deployment(result)
+
+    @step(result=st.sampled_from(["succeeded", "succeeded", "failed", None]))
+    def deploy_next(self, result):
+        """Finish what is in progress or start the next request; without a result it stays in progress."""
+        for number in self.get_open_requests():
+            if self.ledger.in_progress is None and self.start_worker(number):
+                self.log(f"a worker started CR-{number}")
+                self.ledger.in_progress = number
+        if result:
+            self.finish_deployment(result)
+
+    def finish_deployment(self, result: str) -> None:
+        number = self.ledger.in_progress
+        if number is None:
+            return
+        fields = {"result": result, "comment": "Checked."}
+        if run := self.ledger.requests[number].used_by_run:
+            assert self.act(CI, report_result, self.environment, run=f"{run}-{number}", **fields)
+        else:
+            deployment = Deployment.objects.get(change_request=number)
+            assert self.act("otto", attest, deployment.pk, **fields)
+        self.ledger.in_progress = None
+        self.ledger.requests[number].is_closed = True
+        if result == "succeeded":
+            self.ledger.record_success(self.ledger.requests[number])
+        self.ledger.now += timedelta(minutes=10)
+
+    @step(index=st.integers(0, 1), run=st.sampled_from(["first", "second"]))
+    def call_ci_gate(self, index, run):
+        number = pick(self.ledger.requests, index)
+        request = self.ledger.requests[number]
+        if request.used_by_run == run:
+            if not request.is_closed:
+                self.poll_ci_gate(number)
+            return
+        if self.ask_ci_gate(number, run):
+            self.log(f"the gate cleared the {run} run for CR-{number}")
+            self.check(["G1: used twice"] * bool(request.used_by_run), f"CR-{number}")
+            request.used_by_run, request.run_cleared_at = run, self.ledger.now
+            self.ledger.in_progress = number
+
+    def poll_ci_gate(self, number: int) -> None:
+        """A run that was cleared asks again, for example in its next job."""
+        question = GateRequest.objects.get(change_request=number, has_claimed=True)
+        if self.act(CI, ask_again, self.environment, question.pk).decision == "approved":
+            self.check(oracle.find_violations(self.ledger, number), f"CR-{number} is still cleared")
+
+    @step(index=INDEXES)
+    def call_ci_gate_for_another_commit(self, index):
+        if number := pick(self.ledger.requests, index):
+            arguments = {"run": f"other-{next(self.sequence)}", "commit": "f" * 40}
+            response = self.act(
+                CI, ask, self.environment, change_request=f"CR-{number}", **arguments
+            )
+            self.check(["G1: wrong commit"] * (response.decision == "approved"), f"CR-{number}")
