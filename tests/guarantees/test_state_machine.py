@@ -41,11 +41,6 @@ def test_no_sequence_of_actions_deploys_against_a_guarantee(db, monkeypatch):
             return machines[-1].ledger.now
 
     def create_machine():
-            "run",
-            __import__("time").process_time(),
-            machines and len(machines[-1].steps),
-            flush=True,
-        )
         machines[:] = [GuaranteeMachine(company, start, clearances)]
         return machines[-1]
 
