@@ -1,4 +1,4 @@
-"""Write actions that the state machine does not call, by reason. A new action needs a rule or an entry."""
+"""Write actions that the state machine does not call, by reason. A new action needs a step or an entry."""
 
 EXCLUDED = {
     "Steps of an action that the model calls; they have no other caller that skips its checks.": """

@@ -64,7 +64,7 @@ def test_every_action_is_modelled_or_excluded_with_a_reason():
     unknown = find_actions() - find_modelled()
     missing = sorted(name for name in unknown if not any(matches(name, one) for one in entries))
     assert missing == [], (
-        "Add a rule in tests/guarantees/rules/, or list it in excluded_actions.py."
+        "Add a step in tests/guarantees/rules/, or list it in excluded_actions.py."
     )
     stale = [entry for entry in entries if not any(matches(name, entry) for name in unknown)]
     assert stale == [], "These are modelled now, or no longer exist."
