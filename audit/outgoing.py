@@ -9,12 +9,14 @@ import functools
 import ipaddress
 import socket
 import ssl
+import threading
 import time
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
-from typing import Final
+from typing import Any, Final, Self
 from urllib.parse import SplitResult, urlsplit
 
 import httpx
@@ -184,6 +186,7 @@ def send(
     believed = _believed(ca_file)
     try:
         with (
+            _HeaderDeadline() as header_deadline,
             httpx.Client(
                 timeout=timeout, trust_env=False, follow_redirects=False, verify=believed
             ) as client,
@@ -192,9 +195,10 @@ def send(
                 checked,
                 content=body,
                 headers={**_PLAIN, **headers, "Host": _host_header(place)},
-                extensions={"sni_hostname": place.host},
+                extensions={"sni_hostname": place.host, "trace": header_deadline.trace},
             ) as response,
         ):
+            header_deadline.cancel()
             said = dict(response.headers)
             content, is_whole = _beginning(response, largest, deadline)
             return Answer(response.status_code, content, said, is_whole)
@@ -202,6 +206,38 @@ def send(
         raise OutgoingUnreached(_no_answer(place, error)) from error
     except httpx.HTTPError as error:
         raise OutgoingUnavailable(_no_answer(place, error)) from error
+
+
+class _HeaderDeadline(threading.Timer):
+    """Closes a connection whose response headers are still incomplete after ``WHOLE_SECONDS``.
+
+    httpx limits each read, so a server that sends one byte at a time would never time out.
+    """
+
+    def __init__(self) -> None:
+        super().__init__(WHOLE_SECONDS, self._disconnect)
+        self.daemon = True
+        self._sockets: list[socket.socket] = []
+
+    def __enter__(self) -> Self:
+        self.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.cancel()
+        self.join()
+        for connection in self._sockets:
+            connection.close()
+
+    def trace(self, event: str, info: Mapping[str, Any]) -> None:
+        """Keep a duplicate of the socket, because TLS detaches the original (httpcore's trace extension)."""
+        if event == "connection.connect_tcp.complete":
+            self._sockets.append(info["return_value"].get_extra_info("socket").dup())
+
+    def _disconnect(self) -> None:
+        for connection in self._sockets:
+            with suppress(OSError):
+                connection.shutdown(socket.SHUT_RDWR)
 
 
 def _no_answer(place: _Place, error: httpx.HTTPError) -> str:

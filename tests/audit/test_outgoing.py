@@ -4,6 +4,7 @@ import gzip
 import socket
 import ssl
 import threading
+from contextlib import suppress
 
 import pytest
 
@@ -144,6 +145,29 @@ def test_somebody_who_does_not_answer_is_left(monkeypatch):
         port = silent.getsockname()[1]
         with pytest.raises(OutgoingUnavailable):
             post(f"http://127.0.0.1:{port}/", b"{}", {})
+
+
+def test_request_times_out_when_response_headers_never_end(monkeypatch):
+    monkeypatch.setattr(outgoing, "WHOLE_SECONDS", 0.5)
+    finished = threading.Event()
+
+    def send_endless_header(server):
+        connection, _ = server.accept()
+        with connection, suppress(OSError):
+            connection.sendall(b"HTTP/1.1 200 OK\r\nServer: ")
+            while not finished.wait(0.1):
+                connection.sendall(b"x")
+
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        server.settimeout(10)
+        thread = threading.Thread(target=send_endless_header, args=(server,))
+        thread.start()
+        try:
+            with pytest.raises(OutgoingUnavailable):
+                post(f"http://127.0.0.1:{server.getsockname()[1]}/", b"{}", {})
+        finally:
+            finished.set()
+            thread.join()
 
 
 def test_somebody_who_answers_drop_by_drop_is_left_when_the_time_is_over(monkeypatch):
