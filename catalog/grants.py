@@ -11,9 +11,10 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
+from django.conf import settings
 from django.db import connection
-from django.dispatch import Signal
 from django.utils import timezone
+from django.utils.module_loading import import_string
 
 from catalog.models import Project, UserKind
 from catalog.nudges import REEVALUATE_PROJECT, nudge
@@ -23,9 +24,6 @@ from catalog.permissions import (
     PROJECT_PERMISSIONS,
     Permission,
 )
-
-access_removed: Final = Signal()
-"""Sent with ``project_ids`` inside the transaction in which someone lost a permission there."""
 
 ONLY_PEOPLE = frozenset(
     {
@@ -138,6 +136,11 @@ ON_ENVIRONMENTS: Final = Grants(
 )
 
 
+def handle_access_removed(project_ids: list[int]) -> None:
+    """Let the upper layers react, in the transaction in which someone lost a permission there."""
+    import_string(settings.ACCESS_REMOVED_HANDLER)(project_ids)
+
+
 def sync_grants(*projects: Project) -> None:
     """Make the grants on these projects and their environments what the memberships say; two queries.
 
@@ -154,7 +157,7 @@ def sync_grants(*projects: Project) -> None:
             cursor.execute(grants.sync, {**grants.parameters, **moment})
             removed += cursor.rowcount
     if removed:
-        access_removed.send(sender=Project, project_ids=moment["projects"])
+        handle_access_removed(moment["projects"])
     for project in projects:
         # Who may sign what is about to begin may have changed with it.
         nudge(REEVALUATE_PROJECT, project.pk)

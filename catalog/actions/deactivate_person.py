@@ -10,7 +10,7 @@ from audit.record import record
 from catalog.audit_events import CatalogEvent
 from catalog.authority import refuse_oneself, require_authority_over
 from catalog.errors import Conflict
-from catalog.grants import access_removed, sync_grants
+from catalog.grants import handle_access_removed, sync_grants
 from catalog.locking import locked, locked_projects
 from catalog.models import User
 from catalog.permissions import PortalPermission, require_portal
@@ -64,7 +64,7 @@ def _close(person: User, *, may_go_on: bool, by: User) -> None:
     )
     sync_grants(*locked_projects(projects_of(person)))
     if person.is_superuser:  # has access without any grant
-        access_removed.send(sender=User, project_ids=[])
+        handle_access_removed([])
     record(
         CatalogEvent.PERSON_DEACTIVATED,
         subject=person,

@@ -22,7 +22,7 @@ PAUSED_MESSAGE: Final = (
 )
 
 
-def pause_after_access_removed(*, project_ids: Collection[int], **_kwargs: Any) -> None:
+def pause_after_access_removed(project_ids: Collection[int]) -> None:
     """Pause what a change of memberships, teams or accounts has orphaned."""
     # Administrators need no membership, so their deactivation names no project.
     affected = Q(project__in=project_ids) | ~Exists(_authors().filter(is_active=True))

@@ -399,6 +399,7 @@ STATEMENT_TARGET = "deployments.statement.target_of"
 DEPLOYED = "deployments.present"
 # The freezes, windows and policies that depend on an environment's settings.
 ENVIRONMENT_RULES = "releases.protection.rules"
+ACCESS_REMOVED_HANDLER = "integrations.notifications.pausing.pause_after_access_removed"
 TARGET_OBSTACLES = "deployments.obstacles.obstacles_of"
 # What Gatehouse may POST to besides public addresses (webhook executors inside the network).
 OUTGOING_ALLOWED_HOSTS = env_list("OUTGOING_ALLOWED_HOSTS")
