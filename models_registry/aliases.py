@@ -1,5 +1,6 @@
 """Which alias stands for which environment, and which alias moves were the portal's own."""
 
+from django.db.models import Q
 from django.utils import timezone
 
 from audit.record import record
@@ -32,7 +33,18 @@ def alias_of(environment: Environment) -> str:
         if not others.exclude(pk=environment.pk).exists():
             return CHAMPION
     name = environment.names[0]
-    return name if ALIAS_FORM.match(name) else ""
+    return name if ALIAS_FORM.match(name) and not _is_reserved(name, environment) else ""
+
+
+def _is_reserved(alias: str, environment: Environment) -> bool:
+    """Return whether another, protected environment serves by this alias. A name alone must not take it."""
+    uses_alias = Q(model_alias__alias=alias)
+    if alias == CHAMPION:
+        uses_alias |= Q(tier=Tier.PRODUCTION, model_alias=None)
+    others = Environment.objects.filter(project_id=environment.project_id).exclude(
+        pk=environment.pk
+    )
+    return others.protected().filter(uses_alias).exists()
 
 
 def environment_of(model: RegisteredModel, alias: str) -> Environment | None:

@@ -37,7 +37,8 @@ from tests.support.callers import client_of
 from tests.support.cluster import SandboxProcess
 from tests.support.database import server
 
-pytestmark = pytest.mark.slow
+# Migrating in both directions takes minutes beside other test processes.
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 PASSWORD = "gatehouse-demo"
 OF_EACH_PAGE = 2
