@@ -11,6 +11,7 @@ from catalog.api.endpoint import Endpoint
 from catalog.api.strict import LARGEST_ID, StrictSerializer, Text
 from catalog.errors import InvalidInput
 from catalog.models import TokenScope as Scope
+from catalog.models import User
 from releases.api.change_request_documents import (
     GateSerializer,
     MayBeginSerializer,
@@ -82,6 +83,11 @@ class CheckView(Endpoint):
         )
         kind = asked.get("kind", ChangeKind.PROMOTION)
         found = would_go(content, environment, kind=kind, by=self.caller)
+        results = results_of(found)
+        users = User.objects.filter(pk__in={pk for gate in results for pk in gate.manual_uploaders})
+        uploaders = {
+            user.pk: {"username": user.username, "name": user.display_name} for user in users
+        }
         answer = {
             "would_pass": not found.blocking,
             "blocking": found.blocking,
@@ -95,8 +101,9 @@ class CheckView(Endpoint):
                     "evidence": each.evidence_id,
                     "reports": each.reports,
                     "waiver": each.waiver_id,
+                    "manual_uploaders": [uploaders[pk] for pk in each.manual_uploaders],
                 }
-                for each in results_of(found)
+                for each in results
             ],
             "rules": rules_as_read(found),
             "may_begin": {
