@@ -64,10 +64,10 @@ def replace_earlier(evidence: Evidence, parsed: Parsed, upload: Upload) -> list[
     Raises:
         EvidenceRefused: too many reports count already, or ``upload.replaces`` names another report.
     """
-    earlier = list(_beside(evidence).select_related("run"))
+    earlier = list(_beside(evidence).select_related("run", "added_by"))
     evidence.run = _run_of(evidence, parsed, path=upload.path)
     evidence.run.save(force_insert=True)
-    gone = _withdrawn(earlier, upload.replaces)
+    gone = _withdrawn(earlier, evidence, upload.replaces)
     candidates = [
         report
         for report in earlier
@@ -153,14 +153,29 @@ def _path(report: Evidence) -> str:
     return _stored_run(report).path or report.file_name
 
 
-def _withdrawn(earlier: Sequence[Evidence], ids: Collection[int]) -> list[Evidence]:
+def _withdrawn(
+    earlier: Sequence[Evidence], later: Evidence, ids: Collection[int]
+) -> list[Evidence]:
     if unknown := set(ids) - {report.pk for report in earlier}:
         raise EvidenceRefused.of(
             "replaces",
             f"Report {min(unknown)} is not a current report of the same kind about the same artifact version "
             "or release. List the current reports with ?counts=true.",
         )
-    return [report for report in earlier if report.pk in ids]
+    withdrawn = [report for report in earlier if report.pk in ids]
+    for report in withdrawn:
+        if not _may_withdraw(report, later):
+            raise EvidenceRefused.of(
+                "replaces",
+                f"Report {report.pk} came from CI, so a person cannot withdraw it. Rerun the check, "
+                "withdraw the report from the pipeline, or request a waiver.",
+            )
+    return withdrawn
+
+
+def _may_withdraw(earlier: Evidence, later: Evidence) -> bool:
+    """A person who could withdraw a report from CI would be waiving a gate without a waiver."""
+    return earlier.added_by.is_person or not later.added_by.is_person
 
 
 def _is_of_same_call(earlier: Evidence, later: Evidence, upload: Upload) -> bool:
@@ -203,7 +218,8 @@ def _is_named_rerun(earlier: Evidence, later: Evidence, kind: Kind) -> bool:
         return earlier.name == later.name and _is_unnamed_rerun(earlier, later, kind)
     if not is_run_again(label_of(earlier), later.name):
         return False
-    if earlier.named_by == NamedBy.REPORT and not kind.excuses_others:
+    is_label = earlier.named_by == NamedBy.REPORT and not kind.excuses_others
+    if is_label and _may_withdraw(earlier, later):
         return True  # the sender names the earlier report by its label on the page
     if not _has_same_tools(earlier, later):
         return False

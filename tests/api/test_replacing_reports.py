@@ -3,13 +3,20 @@
 import hashlib
 import json
 from datetime import timedelta
+from functools import partial
+from io import BytesIO
 
 import pytest
 from django.core.files.uploadedfile import SimpleUploadedFile
 from django.db.models import F
 
+from catalog.models import ArtifactVersion
+from releases.actions.add_evidence import add_evidence
+from releases.errors import EvidenceRefused
 from releases.models import Evidence, ReportRun
-from releases.standing_reports import together
+from releases.replacing import Upload
+from releases.standing_reports import label_of, together
+from tests import factories
 
 
 def sarif(errors=0, tool="Linter", run=1):
@@ -155,6 +162,16 @@ def test_report_can_be_withdrawn_by_id(send):
     assert "not a current report" in str(send(sarif(), replaces=mistake["id"], status=400))
     send(trivy("api"), replaces=mistake["id"])
     assert fact("critical") == 0
+
+
+def test_person_cannot_withdraw_a_report_from_ci(world, send):
+    failing = send(trivy("api", critical=1))
+    version = ArtifactVersion.objects.get()
+    upload = partial(add_evidence, version, by=factories.person("tom"))
+    with pytest.raises(EvidenceRefused, match="came from CI"):
+        upload(stream=BytesIO(trivy("web")), upload=Upload(replaces=[failing["id"]]))
+    upload(stream=BytesIO(trivy("web")), name=label_of(Evidence.objects.get()))
+    assert fact("critical") == 1
 
 
 def test_report_stored_without_a_subject_is_identified_and_keeps_its_facts(send):
