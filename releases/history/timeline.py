@@ -12,9 +12,18 @@ from datetime import datetime
 from typing import Self
 
 from django.contrib.postgres.aggregates import ArrayAgg
+from django.db.models import Max
 
 from catalog.models import ArtifactVersion, Environment
+from models_registry.models import Finding
 from releases.models import ChangeKind, ChangeRequest, Release
+from releases.states import ChangeRequestState
+
+_UNSUCCESSFUL = (
+    ChangeRequestState.FAILED,
+    ChangeRequestState.ERRORED,
+    ChangeRequestState.ABORTED_BY_FREEZE,
+)
 
 
 @dataclass(frozen=True)
@@ -134,15 +143,22 @@ class Timeline:
 def check_rollback(
     release: Release, versions: Sequence[ArtifactVersion], environment: Environment
 ) -> list[str]:
-    """Return why deploying the release is not a rollback; empty if it is one. One query.
+    """Return why deploying the release is not a rollback; empty if it is one.
 
-    A rollback returns to an earlier good state, or restores the content that is deployed now.
+    A rollback returns to an earlier good state. It may restore the content that is deployed now only if
+    something else may be running.
     """
     digests = {version.artifact_id: version.digest for version in versions}
     timeline = Timeline.load(environment.pk, list(digests))
     if not timeline.was_deployed(release.content_digest):
         rule = f"A rollback goes to a release that was verified in {environment.name} before"
         return [f"{rule}; {release.version} never was."]
+    if not timeline.changes(digests) and not _may_have_diverged(environment):
+        reason = (
+            f"Release {release.version} is already deployed in {environment.name}, and no drift or failed "
+            "deployment is recorded since. To deploy it again, submit a promotion or an emergency change."
+        )
+        return [reason]
     undone = timeline.undone(digests)
     return [
         f"A rollback must return to an earlier good state of {environment.name}, but {version} was "
@@ -151,3 +167,12 @@ def check_rollback(
         for version in versions
         if version.artifact_id in undone
     ]
+
+
+def _may_have_diverged(environment: Environment) -> bool:
+    """Return whether there is an open finding, or the last deployment did not succeed."""
+    if Finding.objects.unsettled().filter(environment=environment).exclude(kind="alert").exists():
+        return True
+    requests = ChangeRequest.objects.filter(environment=environment)
+    last_success = requests.aggregate(at=Max("deployed_at"))["at"]
+    return requests.filter(state__in=_UNSUCCESSFUL, state_since__gte=last_success).exists()

@@ -8,6 +8,7 @@ from django.utils import timezone
 
 from catalog.errors import InvalidInput, WrongMoment
 from catalog.models import the_portal
+from deployments.actions.attest import attest
 from deployments.rolling_back import roll_back
 from releases.actions.add_evidence import add_evidence
 from releases.actions.reevaluate import reevaluate
@@ -64,6 +65,15 @@ def test_queued_rollback_is_blocked_when_history_moves_past_its_target(ground, d
     assert run(second) is None
     assert second.state == "blocked"
     assert f"rolled back by {first.label}" in " ".join(second.blocking)
+
+
+def test_current_release_is_a_rollback_target_only_after_a_failed_deployment(ground, deploy):
+    current = deploy()
+    with pytest.raises(InvalidInput, match="already deployed"):
+        ground.asked(release=current.release, kind="rollback")
+    failed = run(ground.request())
+    attest(failed.pk, result="failed", comment="It crashed.", by=factories.person("priya"))
+    assert ground.asked(release=current.release, kind="rollback").state == "queued"
 
 
 def test_content_deployed_again_by_a_regular_change_is_a_good_state_again(ground, deploy):

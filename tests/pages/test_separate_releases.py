@@ -2,11 +2,13 @@
 
 from importlib import import_module
 
-from django.db import connection
+from django.db import connection, transaction
 
+from deployments.findings.writing import open_finding
 from deployments.models import Deployment
 from deployments.rolling_back import pin_of, roll_back, way_back
 from deployments.running import deployments_in_effect, runs_in
+from models_registry.models import Severity
 from portal.change_requests.story import Story
 from releases.history import Timeline
 from releases.models import ChangeRequest
@@ -15,6 +17,14 @@ from tests.moment.test_moment import at, ran
 
 def shipped(world, *artifacts):
     return world.deployed(world.request(world.release(*map(world.version, artifacts))))
+
+
+def restore(world, request):
+    """Deploy the current release again, after it drifted."""
+    fields = {"place": "api", "sentence": "Changed.", "severity": Severity.CRITICAL, "facts": {}}
+    with transaction.atomic():
+        open_finding(world.staging, "changed_by_hand", **fields)
+    return world.deployed(world.request(request.release, kind="rollback"))
 
 
 def rolled_back():
@@ -65,13 +75,13 @@ def test_a_rollback_marks_what_it_replaced_and_not_what_arrived_last(world):
 
 def test_restoring_one_artifact_rolls_no_other_back_and_pins_nothing(world):
     approved, _ = shipped(world, "payments-api"), shipped(world, "worker")
-    world.deployed(world.request(approved.release, kind="rollback"))
+    restore(world, approved)
     assert (rolled_back(), pin_of(world.staging)) == ([], None)
 
 
 def test_what_was_restored_and_then_rolled_back_is_rolled_back_from_its_first_arrival(world):
     _, bad = shipped(world, "payments-api"), shipped(world, "payments-api")
-    restored = world.deployed(world.request(bad.release, kind="rollback"))
+    restored = restore(world, bad)
     world.deployed(roll_back(world.staging, reason="It fails.", by=world.priya))
     assert rolled_back() == [bad, restored]
 
