@@ -12,6 +12,7 @@ from catalog.models import Environment
 from catalog.permissions import Permission
 from catalog.zones import in_words
 from deployments.models import DeploymentState
+from deployments.pipeline_runs import is_deployed_manually
 from portal.change_requests.decision import may_attest
 from portal.change_requests.holding import Hold, holds_of
 from portal.change_requests.story import Story
@@ -95,10 +96,13 @@ def _scheduled(story: Story) -> NextStep:
 def _queued(story: Story) -> NextStep:
     where = story.change_request.environment.name
     if blocker := find_blocker(story.change_request, at=timezone.now()):
+        text = f"{where} takes one deployment at a time. Rollbacks and emergency changes go first."
+        if is_deployed_manually(story.change_request):
+            text += f" If CR-{blocker} has started and will not finish, report it as failed on its page."
         return NextStep(
             tone="active",
             title=f"Queued behind CR-{blocker}",
-            text=f"{where} takes one deployment at a time. Rollbacks and emergency changes go first.",
+            text=text,
             action_url=address_of(blocker),
             action_label=f"View CR-{blocker}",
         )
@@ -143,7 +147,8 @@ def _asked(story: Story) -> NextStep | None:
 def _restricted_or_in_pipeline(story: Story) -> NextStep | None:
     request, can_attest = story.change_request, may_attest(story)
     if request.held_by:
-        return NextStep(tone="bad", title="Do not deploy now", sentences=request.held_by)
+        advice = "It holds the environment's queue until it is deployed or reported as failed."
+        return NextStep(tone="bad", title="Do not deploy now", sentences=[*request.held_by, advice])
     if request.run_cleared_at is None:
         return None
     return NextStep(

@@ -135,6 +135,8 @@ def test_page_warns_the_person_who_deploys_manually(world):
     reevaluate(request.number, by=the_portal())
     page = browser(world.omar).get(f"/change-requests/{request.label}/").content.decode()
     assert "Do not deploy now" in page and "Year end" in page
+    inbox = browser(world.omar).get("/").content.decode()
+    assert "Do not deploy now" in inbox and "Do it, and say" not in inbox
 
 
 def test_override_clears_a_request_that_has_started(world, gate, verdict):

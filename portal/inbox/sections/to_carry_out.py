@@ -21,7 +21,12 @@ class ToCarryOut(Section):
         WHERE d.state = 'waiting' AND t.executor = ANY(%(by_hand)s)
           AND {may_deploy_in("d.environment_id")}"""
     order = "d.give_up_at"
-    about = "to_char(d.give_up_at AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI') || ' UTC'"
+    about = """CASE
+        WHEN cr.held_by ->> 0 IS NOT NULL THEN 'Do not deploy now. ' || (cr.held_by ->> 0)
+        WHEN cr.run_cleared_at IS NOT NULL THEN 'A pipeline run is deploying it.'
+        ELSE 'Everybody has signed. Do it, and say how it went until '
+            || to_char(d.give_up_at AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI') || ' UTC.'
+    END"""
     most = 20
     waits = True
     action_label = "Carry out"
@@ -31,8 +36,8 @@ class ToCarryOut(Section):
         return {"by_hand": [each.kind for each in known_executors().values() if each.is_attested]}
 
     def sentence(self, row: Listed, about: str, reader: User) -> str:
-        """Say until when."""
-        return f"Everybody has signed. Do it, and say how it went until {about}."
+        """Return the deadline, or why the user must not deploy."""
+        return about
 
 
 SECTION: Final = ToCarryOut()
