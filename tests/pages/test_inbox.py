@@ -68,7 +68,8 @@ def test_what_a_pipeline_asked_for_stands_with_those_whose_commits_are_in_it(wor
     )
     assert inbox("tom") == {"Yours, and stuck": [blocked.label], "On its way": [waiting.label]}
     assert "No JUnit report" in sentence("tom", blocked)
-    assert inbox("priya") == {}
+    assert inbox("priya") == {"On its way": [waiting.label]}, "she uploaded its report"
+    assert inbox("vera") == {}
     world.rejected(waiting)
     assert inbox("tom") == {"Yours, and stuck": [blocked.label, waiting.label]}
     assert sentence("tom", waiting) == "Not before the audit."

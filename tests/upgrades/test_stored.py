@@ -29,9 +29,10 @@ from audit.verify import gatehouse_verify as verifier
 from catalog.models import User
 from devkit.foreground import deploy_and_wait
 from releases.actions.reevaluate import reevaluate
+from releases.actions.review_emergency import review_emergency
 from releases.actions.unpin import unpin
 from releases.evaluation import evaluate
-from releases.models import ChangeRequest, Evidence
+from releases.models import ChangeRequest, Evidence, Review
 from releases.storage import open_bytes
 from tests.support.callers import client_of
 from tests.support.cluster import SandboxProcess
@@ -161,7 +162,10 @@ def test_what_waits_for_one_more_signature_is_carried_to_its_end(upgraded, clust
 
 def test_what_was_signed_and_scheduled_begins_at_its_hour(upgraded, cluster, monkeypatch):
     request = ChangeRequest.objects.get(state="scheduled", reason="After the audit.")
-    if upgraded.version != "5b7fbe4":  # since then a rollback pins its environment
+    if upgraded.version != "5b7fbe4":  # since then rollbacks pin, and emergencies need a review
+        for number in Review.objects.values_list("change_request", flat=True):
+            reviewer = User.objects.get(username="rashid")
+            review_emergency(number, outcome="accepted", notes="As planned.", by=reviewer)
         unpin(request.environment, reason="Fixed.", by=User.objects.get(username="priya"))
     now = timezone.now
     offset = request.not_before + timedelta(minutes=1) - now()
