@@ -11,6 +11,7 @@ from assurance.controls.checks.log import IN_PERIOD, IN_PROJECTS
 from assurance.in_environment import IN_ENVIRONMENT
 from assurance.rules import approved_first, emergency_reviewed, own_change, production_approved
 from deployments.status.verification import MODEL_VERIFICATION_SQL
+from releases.findings import KNOWN_AUTHORS
 from releases.models.evidence import labels_sql
 from releases.outcomes import GateVerdict
 
@@ -71,6 +72,8 @@ FROM changes c
     CROSS JOIN LATERAL (SELECT EXISTS (SELECT FROM releases_evidence r
         WHERE (r.artifact_version_id = ANY ({labels_sql("v.id")}) OR r.release_id = c.release_id)
             AND r.added_at <= c.at)) e (found)
+WHERE c.tier = 'production' OR EXISTS (
+    SELECT FROM releases_gateresult g WHERE g.change_request_id = c.number AND g.name <> '{KNOWN_AUTHORS}')
 GROUP BY c.about, c.key, c.label, c.at
 """
 

@@ -67,6 +67,15 @@ def test_changing_the_tier_for_one_deployment_does_not_hide_the_exception(world)
     assert check("production-changes-approved").exceptions == 1
 
 
+def test_missing_reports_are_an_exception_only_in_production_if_the_policy_has_no_gates(world):
+    world.policy("open", gates=[], approvals=[])
+    release = world.release(tested=False)
+    deploy_unapproved(world, world.request(release))
+    assert check("evidence-attached").exceptions == 0
+    deploy_unapproved(world, world.request(release, world.production))
+    assert check("evidence-attached").exceptions == 1
+
+
 def test_emergency_without_approvers_is_an_exception(world):
     world.policy("break-glass", emergency={"approvals": []})
     request = world.request(environment=world.production, kind="emergency", incident="INC-1")
