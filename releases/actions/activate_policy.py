@@ -15,6 +15,7 @@ from releases.marking import mark_for_evaluation
 from releases.models import PolicyActivation, PolicyVersion
 from releases.policy_document import Policy
 from releases.protection.policy_strength import is_at_least_as_strict
+from releases.protection.policy_summary import summarize_for_review
 
 
 @reviewed_action
@@ -71,8 +72,8 @@ def _review(environment: Environment, old: PolicyVersion | None, new: PolicyVers
     if old is None or not is_at_least_as_strict(new.document, old.document):
         require_second_person(
             summary=f"Activate the policy {new} in {environment}",
-            before={"policy": str(old), **old.document} if old else {},
-            after={"policy": str(new), **new.document},
+            before={"policy": str(old), **summarize_for_review(old.document)} if old else {},
+            after={"policy": str(new), **summarize_for_review(new.document)},
             permission=Permission.ACTIVATE_POLICY,
             project=environment.project,
             environments=[environment],

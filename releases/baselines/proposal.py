@@ -12,6 +12,7 @@ from releases.gates.references import reads_environment_name
 from releases.models import BaselinePolicy, GateResult, PolicyVersion
 from releases.policy_document import Policy
 from releases.policy_document.combine import as_baseline
+from releases.protection.policy_summary import summarize_for_review
 
 MAX_GATE_NAME: Final = GateResult._meta.get_field("name").max_length or 0
 
@@ -68,7 +69,7 @@ def describe_state(baseline: BaselinePolicy) -> dict[str, Any]:
         "risk tiers": baseline.risk_tiers or "all",
         "project IDs": baseline.project_ids or "all",
         "require protection": baseline.require_protection,
-        "policy": baseline.policy_version.document,
+        "policy": summarize_for_review(baseline.policy_version.document),
     }
 
 
