@@ -10,6 +10,7 @@ EXCLUDED = {
         releases.actions.set_period.enter_period releases.actions.submit.open_change_request
     """,
     "Worker steps of a deployment that has already been cleared.": """
+        deployments.actions.fail.end_as_errored
         deployments.actions.begin_putting_back deployments.actions.come_back_later
         deployments.actions.come_back_later.resume_now deployments.actions.fail
         deployments.actions.finish deployments.actions.give_up_waiting deployments.actions.let_go

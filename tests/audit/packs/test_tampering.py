@@ -22,7 +22,7 @@ from audit.tlog.keys import SignatureType, SigningKey
 from audit.tlog.notes import Note, Signature, sign_checkpoint
 from audit.tlog.proofs import InclusionProof
 from audit.verify import gatehouse_verify as verifier
-from releases import eligibility
+from releases.duties.involvement import Involvement
 from tests.audit.packs.ledger import looked_at, signed_again, unpacked, zip_of
 
 
@@ -438,7 +438,7 @@ def test_every_column_of_every_list_is_compared_or_named_as_the_portals_word(
 def test_that_somebody_signed_their_own_change_cannot_be_turned_into_no(
     world, ledger, tmp_path, monkeypatch
 ):
-    monkeypatch.setattr(eligibility, "_excluded", lambda *_: {})
+    monkeypatch.setattr(Involvement, "reason", lambda *_: "")
     world.signed(world.request(by=world.tom), "tom")
     pack = ledger.pack(world.audrey, project="payments")
     folder = unpacked(zip_of(pack), tmp_path / "pack")
