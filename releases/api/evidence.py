@@ -24,6 +24,13 @@ from releases.models.evidence import LONGEST_NAME, MAX_PATH_LENGTH, EvidenceQuer
 from releases.outcomes import EvidenceOutcome
 from releases.replacing import MOST_COUNTING, Upload
 
+HASH_LIST = r"^[0-9a-f]{64}(\s+[0-9a-f]{64})*$"
+
+
+@extend_schema_field({"type": "string", "pattern": HASH_LIST, "example": "0" * 64})
+class HashListField(serializers.RegexField):
+    """SHA-256 hashes, separated by spaces."""
+
 
 class FileSerializer(serializers.Serializer[Any]):
     """One of the files of a report."""
@@ -125,8 +132,8 @@ class NewEvidenceSerializer(StrictSerializer):
     )
     document = serializers.JSONField(required=False)
     valid_until = Moment(required=False, allow_null=True)
-    sent_with = serializers.RegexField(
-        r"^[0-9a-f]{64}(\s+[0-9a-f]{64})*$",
+    sent_with = HashListField(
+        HASH_LIST,
         required=False,
         error_messages={"invalid": "Send SHA-256 hashes in lowercase hex, separated by spaces."},
         help_text="SHA-256 of every file of the same job, separated by spaces. These are never replaced.",

@@ -180,8 +180,8 @@ def test_the_adapter_has_the_ports_signatures():
 
     from deployments.clients.serving import ServingCluster  # noqa: PLC0415 -- only here
 
-    of_containers = ("check", "current", "apply", "rollout", "wait", "running_digests")
-    of_models = ("serving", "serve", "serving_rollout", "wait_for_serving", "traffic", "served")
+    of_containers = ("check", "current", "apply", "rollout", "delete_pod", "running_digests")
+    of_models = ("serving", "serve", "serving_rollout", "traffic", "served")
     for name in (*of_containers, *of_models):
         ours = inspect.signature(getattr(KubernetesCluster, name))
         assert ours == inspect.signature(getattr(ServingCluster, name)), name
