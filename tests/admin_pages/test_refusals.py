@@ -83,6 +83,8 @@ def posts(project):
         ("releases:edit-policy", ["standard"], {"document": GATE}),
         ("releases:publish-policy", ["standard", 2], {}),
         ("releases:choose-policy", ["payments", "production"], {"policy_version": version.pk}),
+        ("releases:baseline-edit", [], {"policy_version": version.pk}),
+        ("releases:baseline-remove", ["standard"], {}),
         ("releases:new-kind", [], {"definition": "{}"}),
         ("releases:edit-kind", ["findings"], {"definition": "{}"}),
         ("releases:activate-policy", ["standard", 1], {"environment": production.pk}),

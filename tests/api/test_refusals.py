@@ -318,6 +318,13 @@ OF_THE_PORTAL = {
     "retention_set": ("PUT", "privacy/retention/addresses/", {"days": 90}),
     "secret_bindings_create": ("POST", "secret-bindings/", {"name": "chat", "directory": "gates"}),
     "secret_bindings_revoke": ("POST", "secret-bindings/1/revoke/", None),
+    "baseline_policies_activate": (
+        "POST",
+        "baseline-policies/",
+        {"policy": "standard", "version": 1},
+    ),
+    "baseline_policies_remove": ("DELETE", "baseline-policies/standard/", None),
+    "baseline_policies_replay": ("POST", "baseline-policies/standard/replay/", {"version": 1}),
     "policies_create": ("POST", "policies/", {"name": "strict"}),
     "policy_versions_save": ("POST", "policies/standard/versions/", {"gates": []}),
     "policy_versions_publish": ("POST", "policies/standard/versions/1/publish/", None),
