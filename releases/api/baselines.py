@@ -159,6 +159,7 @@ class BaselineView(Endpoint):
     )
     def delete(self, request: Request, name: str) -> Response:
         """Requires ``edit_policies`` and always needs approval from a second person."""
+        require_portal(PortalPermission.EDIT_POLICIES, self.caller)
         remove_baseline(self._baseline(name).policy, by=self.caller)
         return Response(status=204)
 

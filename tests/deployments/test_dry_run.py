@@ -115,7 +115,10 @@ def test_a_rollback_does_not_wait_for_a_cluster_that_cannot_be_asked(signed_by_o
     before = asked(submitted(signed_by_one))
     sign(before)
     run(before)
-    assert before.state == "deployed"
+    current = asked(submitted(signed_by_one))
+    sign(current)
+    run(current)
+    assert (before.state, current.state) == ("deployed", "deployed")
     api.fault("error", status=503)
     change_request = submit(
         before.release,

@@ -87,10 +87,11 @@ def test_the_same_content_sealed_under_another_version_is_barred_too(free):
 def test_nobody_rolls_back_to_what_is_barred(free):
     from releases.progress import begin, finish, verify  # noqa: PLC0415 -- what a worker does
 
-    first = free.request()
-    for step in (begin, verify):
-        step(first, by=the_portal())
-    finish(first, by=the_portal(), what="it runs")
+    first, second = free.request(), free.request()
+    for request in (first, second):
+        for step in (begin, verify):
+            step(request, by=the_portal())
+        finish(request, by=the_portal(), what="it runs")
     bar(first.release, reason=WHY, by=free.priya)
     with pytest.raises(Barred):
         free.request(first.release, kind="rollback")
