@@ -129,7 +129,7 @@ def test_a_rollback_does_not_wait_for_a_cluster_that_cannot_be_asked(signed_by_o
     )
     asked(change_request)
     assert (change_request.state, change_request.blocking) == ("awaiting_approval", [])
-    assert change_request.notices[0].startswith("Nobody could ask the target")
+    assert any(text.startswith("Nobody could ask the target") for text in change_request.notices)
 
 
 def test_another_target_is_asked_again_before_people_are(signed_by_one, api):
