@@ -39,7 +39,9 @@ def token_of(account):
 
 
 def sentences(kind):
-    return [event.sentence for event in with_sentences(Event.objects.filter(type=kind))]
+    return [
+        event.sentence for event in with_sentences(Event.objects.filter(type=kind).order_by("pk"))
+    ]
 
 
 def asked_by(world, release, *, token):

@@ -160,7 +160,7 @@ def test_a_worker_killed_between_the_two_applies_is_followed_by_one_that_ends_it
     assert (change_request.state, deployment.state) == ("deployed", "succeeded")
     assert api.digests() == {image.digest}
     assert api.serves() == {model.uri}
-    types = list(Event.objects.values_list("type", flat=True))
+    types = list(Event.objects.order_by("pk").values_list("type", flat=True))
     assert types.count("deployments.taken_over") == 1
     assert types.count("deployments.applied") == 4
     assert types.count("releases.deployed") == 2

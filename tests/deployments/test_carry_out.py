@@ -121,7 +121,7 @@ def test_another_worker_goes_on_after_any_step(payments, api, monkeypatch, step)
     assert deployment.state == "succeeded"
     assert steps_of(deployment) == WHOLE
     assert api.digests() == {version.digest}
-    types = list(Event.objects.values_list("type", flat=True))
+    types = list(Event.objects.order_by("pk").values_list("type", flat=True))
     assert types.count("deployments.taken_over") == 1
     assert types.count("deployments.applied") == 1
     assert types.count("releases.deployed") == 1

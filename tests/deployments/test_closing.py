@@ -29,7 +29,8 @@ def scene(db):
 
 
 def events(subject):
-    return list(Event.objects.filter(stream=subject.audit_stream).values_list("type", flat=True))
+    stream = Event.objects.filter(stream=subject.audit_stream).order_by("stream_seq")
+    return list(stream.values_list("type", flat=True))
 
 
 def test_nothing_is_asked_for_in_a_retired_environment_whoever_asks(scene):

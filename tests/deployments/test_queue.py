@@ -284,7 +284,7 @@ def test_two_workers_take_the_same_request_and_one_carries_it_out(shared_ground,
     change_request.refresh_from_db()
     assert change_request.state == "deployed"
     assert Deployment.objects.count() == 1
-    types = list(Event.objects.values_list("type", flat=True))
+    types = list(Event.objects.order_by("pk").values_list("type", flat=True))
     assert types.count("deployments.started") == 1
     assert types.count("deployments.applied") == 1
     assert types.count("releases.deployed") == 1

@@ -89,7 +89,7 @@ def test_a_worker_killed_between_apply_and_verify_is_followed_by_another(
     live_worker.start()
     swept_until(change_request, "deployed")
     assert api.digests() == {version.digest}
-    types = list(Event.objects.values_list("type", flat=True))
+    types = list(Event.objects.order_by("pk").values_list("type", flat=True))
     assert types.count("deployments.taken_over") == 1
     assert types.count("deployments.applied") == 1
     assert types.count("deployments.verified") == 1
@@ -198,7 +198,7 @@ def test_a_database_that_drops_its_connections_in_the_middle_loses_nothing(
     api.pause(paused=False)
     swept_until(change_request, "deployed")
     assert api.digests() == {version.digest}
-    types = list(Event.objects.values_list("type", flat=True))
+    types = list(Event.objects.order_by("pk").values_list("type", flat=True))
     assert types.count("deployments.applied") == 1
     assert types.count("releases.deployed") == 1
 

@@ -171,7 +171,8 @@ def test_it_waits_for_the_witnesses_that_the_policy_asks_for(world, ledger, sett
 def test_who_asked_built_and_signs_is_in_the_log(world, ledger):
     pack = ledger.pack(world.audrey, project="payments")
     told = {
-        event.type: event.facts["data"] for event in Event.objects.filter(type__startswith="audit.")
+        event.type: event.facts["data"]
+        for event in Event.objects.filter(type__startswith="audit.").order_by("pk")
     }
     assert told["audit.pack_requested"]["asked"]["project"] == "payments"
     assert told["audit.pack_built"]["sha256"] == pack.sha256
