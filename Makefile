@@ -74,7 +74,7 @@ drills: soak  ## Run the checks that are too long for CI
 coverage: dev  ## Run the test suite and fail below 95 % of lines and branches
 	@$(PY) -m pytest -n $(WORKERS) --cov --cov-report=term:skip-covered
 
-templates = $$(find */templates -name '*.html')
+templates = $$(find templates -name '*.html')
 lint: dev  ## Check style, types, layers, templates, migrations and locks
 	@echo "gatehouse: ruff"; $(PY) -m ruff check --quiet . && $(PY) -m ruff format --check --quiet .
 	@echo "gatehouse: locks"; ! grep -n '://' requirements/*.lock

@@ -56,7 +56,8 @@ def migrations() -> list[Path]:
 
 def static_files() -> list[Path]:
     """Return every file that ends up under /static/."""
-    files = (ROOT / "portal" / "static").rglob("*")
+    installed = ROOT / "portal" / "static"
+    files = (installed if installed.is_dir() else ROOT / "static").rglob("*")
     return _locks() + [path for path in files if path.is_file()]
 
 

@@ -8,6 +8,8 @@ import dj_database_url
 from portal.settings.env import env_bool, env_choice, env_int, env_list, env_str
 
 BASE_DIR = Path(__file__).resolve().parent.parent.parent
+# templates/ and static/ are at the top of a checkout; the wheel installs them inside portal/.
+ASSETS_DIR = BASE_DIR / "portal" if (BASE_DIR / "portal" / "templates").is_dir() else BASE_DIR
 
 SECRET_KEY = env_str("SECRET_KEY")
 # Wraps the keys of names and free texts (docs/privacy.md). Several, separated by white space: the first
@@ -84,7 +86,7 @@ WSGI_APPLICATION = "portal.wsgi.application"
 TEMPLATES = [
     {
         "BACKEND": "django.template.backends.django.DjangoTemplates",
-        "DIRS": [BASE_DIR / "portal" / "templates"],
+        "DIRS": [ASSETS_DIR / "templates"],
         "APP_DIRS": True,
         "OPTIONS": {
             "builtins": ["catalog.templatetags.components"],
@@ -187,6 +189,8 @@ USE_I18N = False  # there is one language, and every link would ask which
 USE_TZ = True
 
 STATIC_URL = "/static/"
+# In the wheel, the app directories finder already finds portal/static.
+STATICFILES_DIRS = [BASE_DIR / "static"] if ASSETS_DIR == BASE_DIR else []
 STATIC_ROOT = Path(env_str("STATIC_ROOT", default=str(BASE_DIR / "staticfiles")))
 STORAGES: dict[str, Any] = {
     "default": {"BACKEND": "django.core.files.storage.InMemoryStorage"},

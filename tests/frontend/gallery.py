@@ -33,7 +33,7 @@ POLICY = (
 
 def render(name: str) -> str:
     engine = Engine(
-        dirs=[ROOT / "portal" / "templates", ROOT / "tests" / "frontend" / "gallery"],
+        dirs=[ROOT / "templates", ROOT / "tests" / "frontend" / "gallery"],
         libraries={"ui": "catalog.templatetags.ui", "static": "django.templatetags.static"},
     )
     given = getattr(values, name, dict)

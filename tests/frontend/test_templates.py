@@ -6,7 +6,7 @@ import pytest
 from catalog.templatetags.looks import LOOKS, UNKNOWN_ICON
 from tests.frontend.vendor_files import VENDOR
 
-TEMPLATES = Path(__file__).resolve().parents[2] / "portal" / "templates"
+TEMPLATES = Path(__file__).resolve().parents[2] / "templates"
 ALL = sorted(TEMPLATES.rglob("*.html"))
 SYMBOLS = set(
     re.findall(r'<symbol id="([^"]+)"', (VENDOR / "tabler-icons" / "sprite.svg").read_text("utf-8"))

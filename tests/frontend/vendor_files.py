@@ -1,4 +1,4 @@
-"""Bring the files of portal/static/vendor/ from their npm packages, as its manifest.json lists them.
+"""Bring the files of static/vendor/ from their npm packages, as its manifest.json lists them.
 
 The manifest is the source: package, exact version, licence, and for each file where it stands in the
 package and its SHA-256 as served here. Run this file after changing a version; it needs npm, which
@@ -17,7 +17,7 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-VENDOR = Path(__file__).resolve().parents[2] / "portal" / "static" / "vendor"
+VENDOR = Path(__file__).resolve().parents[2] / "static" / "vendor"
 MANIFEST = VENDOR / "manifest.json"
 SOURCE_MAP = re.compile(rb"\n?(?://# sourceMappingURL=\S+|/\*# sourceMappingURL=\S+ \*/)\s*$")
 SVG_BODY = re.compile(r"<svg[^>]*>(.*)</svg>", re.DOTALL)

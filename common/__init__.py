@@ -1,0 +1,1 @@
+"""Mechanisms shared by all apps. Defines no tables and imports no app."""

@@ -1,0 +1,1 @@
+"""Report parsers and signature checks: bytes in, facts out, no database."""
