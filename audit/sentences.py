@@ -2,16 +2,13 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
-from importlib import import_module
 from typing import Any
-
-from django.apps import AppConfig, apps
-from django.utils.module_loading import module_has_submodule
 
 from audit.models import Event
 from audit.names import EventName
 from audit.parts import part_of
 from audit.privacy.disclosures import disclosed
+from common.plugins import load_app_modules
 
 ERASED = "(erased)"
 
@@ -24,18 +21,13 @@ class _Facts(dict[str, Any]):
 @cache
 def lists_of_events() -> Sequence[type[EventName]]:
     """Return what can happen: the lists in the ``audit_events`` of every app."""
-    listed = [config for config in apps.get_app_configs() if _has_events(config)]
-    modules = [import_module(f"{config.name}.audit_events") for config in listed]
+    modules = load_app_modules("audit_events")
     members = [member for module in modules for member in vars(module).values()]
     return [
         each
         for each in members
         if isinstance(each, type) and issubclass(each, EventName) and list(each)
     ]
-
-
-def _has_events(config: AppConfig) -> bool:
-    return config.module is not None and module_has_submodule(config.module, "audit_events")
 
 
 @cache

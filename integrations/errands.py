@@ -2,11 +2,9 @@
 
 from collections.abc import Sequence
 from functools import cache
-from importlib import import_module
 from typing import Protocol
 
-from django.apps import apps
-from django.utils.module_loading import module_has_submodule
+from common.plugins import load_app_modules
 
 
 class Errand(Protocol):
@@ -27,9 +25,4 @@ class Errand(Protocol):
 @cache
 def errands() -> Sequence[Errand]:
     """Return those of every app."""
-    found = [each for each in apps.get_app_configs() if each.name.startswith("integrations.")]
-    return [
-        import_module(f"{each.name}.errand").ERRAND
-        for each in found
-        if each.module and module_has_submodule(each.module, "errand")
-    ]
+    return [module.ERRAND for module in load_app_modules("errand")]

@@ -2,13 +2,10 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from importlib import import_module
 from typing import Any, Protocol
 
-from django.apps import apps
-from django.utils.module_loading import module_has_submodule
-
 from audit.privacy.taking import Taken
+from common.plugins import load_app_modules
 
 
 @dataclass
@@ -33,9 +30,4 @@ class Eraser(Protocol):
 
 def erasers() -> Sequence[Eraser]:
     """Return the erasers, from the app that stands highest downwards: names are still known above."""
-    highest_first = reversed([each for each in apps.get_app_configs() if each.module])
-    return [
-        import_module(f"{each.name}.erasure").erase
-        for each in highest_first
-        if module_has_submodule(each.module, "erasure")
-    ]
+    return [module.erase for module in reversed(load_app_modules("erasure"))]

@@ -2,10 +2,9 @@
 
 from collections.abc import Iterator, Mapping
 from functools import cache
-from importlib import import_module
-from pkgutil import iter_modules
 from typing import Any, Final
 
+from common.plugins import load_modules
 from deployments.checks import kinds
 from deployments.checks.kind import CHECK, WORD, CheckKind, Wanted
 
@@ -18,9 +17,8 @@ _ALL: Final = frozenset({"kind", "name", "minutes"})
 @cache
 def known_checks() -> dict[str, CheckKind]:
     """Return every kind by its name."""
-    names = [each.name for each in iter_modules(kinds.__path__)]
-    found = [import_module(f"{kinds.__name__}.{name}").KIND for name in names]
-    return {each.name: each for each in found}
+    found = [module.KIND for module in load_modules(kinds)]
+    return {each.name: each for each in sorted(found, key=lambda each: each.name)}
 
 
 def complaints_of_checks(checks: Any) -> list[str]:

@@ -1,9 +1,8 @@
 """Finds the executors: every folder here is one."""
 
 from functools import cache
-from importlib import import_module
-from pkgutil import iter_modules
 
+from common.plugins import load_subpackage_modules
 from deployments import executors
 from deployments.executors.fields import TargetField
 from deployments.executors.port import Executor
@@ -14,8 +13,7 @@ from deployments.models import Target
 @cache
 def known_executors() -> dict[str, Executor]:
     """Return every executor by its kind, in the order of lists."""
-    folders = [each.name for each in iter_modules(executors.__path__) if each.ispkg]
-    found = [import_module(f"{executors.__name__}.{name}.executor").EXECUTOR for name in folders]
+    found = [module.EXECUTOR for module in load_subpackage_modules(executors, "executor")]
     return {each.kind: each for each in sorted(found, key=lambda each: each.position)}
 
 

@@ -2,9 +2,8 @@
 
 from collections.abc import Iterator
 from functools import cache
-from importlib import import_module
-from pkgutil import iter_modules
 
+from common.plugins import load_modules
 from deployments.findings import kinds
 from deployments.findings.kind import FindingKind, Found
 from deployments.findings.situation import Situation
@@ -13,8 +12,7 @@ from deployments.findings.situation import Situation
 @cache
 def known_kinds() -> dict[str, FindingKind]:
     """Return every kind by its name, the most telling first."""
-    names = [each.name for each in iter_modules(kinds.__path__)]
-    found = [import_module(f"{kinds.__name__}.{name}").KIND for name in names]
+    found = [module.KIND for module in load_modules(kinds)]
     return {each.name: each for each in sorted(found, key=lambda each: each.position)}
 
 

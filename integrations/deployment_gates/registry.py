@@ -2,9 +2,8 @@
 
 from collections.abc import Mapping
 from functools import cache
-from importlib import import_module
-from pkgutil import iter_modules
 
+from common.plugins import load_subpackage_modules
 from integrations.deployment_gates import systems
 from integrations.deployment_gates.system import System
 
@@ -12,6 +11,5 @@ from integrations.deployment_gates.system import System
 @cache
 def known_systems() -> Mapping[str, System]:
     """Return them by name."""
-    names = [each.name for each in iter_modules(systems.__path__) if each.ispkg]
-    found = [import_module(f"{systems.__name__}.{name}.system").SYSTEM for name in names]
-    return {each.name: each for each in found}
+    found = [module.SYSTEM for module in load_subpackage_modules(systems, "system")]
+    return {each.name: each for each in sorted(found, key=lambda each: each.name)}

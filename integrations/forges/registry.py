@@ -2,10 +2,9 @@
 
 from collections.abc import Mapping
 from functools import cache
-from importlib import import_module
-from pkgutil import iter_modules
 from urllib.parse import urlsplit
 
+from common.plugins import load_modules
 from integrations.forges import known
 from integrations.forges.forge import Forge
 
@@ -13,9 +12,8 @@ from integrations.forges.forge import Forge
 @cache
 def known_forges() -> Mapping[str, Forge]:
     """Return them by name."""
-    names = [each.name for each in iter_modules(known.__path__)]
-    found = [import_module(f"{known.__name__}.{name}").FORGE for name in names]
-    return {each.name: each for each in found}
+    found = [module.FORGE for module in load_modules(known)]
+    return {each.name: each for each in sorted(found, key=lambda each: each.name)}
 
 
 def forge_at(address: str) -> str:

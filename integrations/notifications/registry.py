@@ -2,10 +2,8 @@
 
 from collections.abc import Mapping
 from functools import cache
-from importlib import import_module
-from pkgutil import iter_modules
-from types import ModuleType
 
+from common.plugins import load_modules, load_subpackage_modules
 from integrations.notifications import channels, kinds
 from integrations.notifications.channel import Channel
 from integrations.notifications.kind import Kind
@@ -15,16 +13,15 @@ from integrations.tickets import systems
 @cache
 def known_kinds() -> Mapping[str, Kind]:
     """Return them by name, in the order of lists."""
-    found: list[Kind] = [module.KIND for module in _modules(kinds)]
+    found: list[Kind] = [module.KIND for module in load_modules(kinds)]
     return {each.name: each for each in sorted(found, key=lambda each: each.position)}
 
 
 @cache
 def known_channels() -> Mapping[str, Channel]:
     """Return them by name, in the order of lists."""
-    folders = [each.name for each in iter_modules(systems.__path__) if each.ispkg]
-    found: list[Channel] = [module.CHANNEL for module in _modules(channels)]
-    found += [import_module(f"{systems.__name__}.{name}.channel").CHANNEL for name in folders]
+    modules = load_modules(channels) + load_subpackage_modules(systems, "channel")
+    found: list[Channel] = [module.CHANNEL for module in modules]
     return {each.name: each for each in sorted(found, key=lambda each: each.position)}
 
 
@@ -41,9 +38,3 @@ def kinds_of_events() -> Mapping[str, tuple[Kind, ...]]:
 def usual_kinds() -> list[str]:
     """Return what people are told unless they choose otherwise."""
     return [name for name, kind in known_kinds().items() if kind.is_usual]
-
-
-def _modules(folder: ModuleType) -> list[ModuleType]:
-    return [
-        import_module(f"{folder.__name__}.{each.name}") for each in iter_modules(folder.__path__)
-    ]

@@ -1,9 +1,8 @@
 """Finds the kinds of source: every file in ``sources`` is one."""
 
 from functools import cache
-from importlib import import_module
-from pkgutil import iter_modules
 
+from common.plugins import load_modules
 from integrations.signals import sources
 from integrations.signals.source import Source
 
@@ -11,9 +10,8 @@ from integrations.signals.source import Source
 @cache
 def known_sources() -> dict[str, Source]:
     """Return them by name."""
-    names = [each.name for each in iter_modules(sources.__path__)]
-    modules = [import_module(f"{sources.__name__}.{name}") for name in names]
-    return {each.SOURCE.name: each.SOURCE for each in modules if hasattr(each, "SOURCE")}
+    found = [module.SOURCE for module in load_modules(sources) if hasattr(module, "SOURCE")]
+    return {each.name: each for each in sorted(found, key=lambda each: each.name)}
 
 
 def choices() -> list[tuple[str, str]]:

@@ -2,9 +2,8 @@
 
 from collections.abc import Sequence
 from functools import cache
-from importlib import import_module
-from pkgutil import iter_modules
 
+from common.plugins import load_modules
 from portal.set_up import steps
 from portal.set_up.step import Step
 
@@ -12,6 +11,5 @@ from portal.set_up.step import Step
 @cache
 def known_steps() -> Sequence[Step]:
     """Return them in their order."""
-    names = [each.name for each in iter_modules(steps.__path__)]
-    found = [import_module(f"{steps.__name__}.{name}").STEP for name in names]
+    found = [module.STEP for module in load_modules(steps)]
     return sorted(found, key=lambda step: step.position)

@@ -1,13 +1,14 @@
-"""Finds the kinds of evidence: a file beside this one is one when it has a ``Kind`` of its own name."""
+"""Discovers evidence kinds: subclasses of ``Kind`` that set ``kind``."""
 
 from collections.abc import Callable, Mapping
 from functools import cache, lru_cache
 from importlib import import_module
-from pkgutil import iter_modules
+from types import ModuleType
 from typing import Final
 
 from django.conf import settings
 
+from common.plugins import load_modules
 from releases import parsers
 from releases.parsers.kind import Kind, OtherKind
 from releases.parsers.model_card import ImportedCard
@@ -16,6 +17,8 @@ from releases.parsers.registry import ParserRegistry
 _MADE_HERE: Final[Mapping[str, Kind]] = {ImportedCard.kind: ImportedCard()}
 """Kinds that are entered by the portal itself and cannot be sent."""
 
+DROP_IN_PACKAGE: Final = "releases.parsers"
+"""The documented place for an operator's own parser, in a file that is named after its kind."""
 
 _elsewhere: list[Callable[[str], Kind | None]] = []
 
@@ -32,13 +35,27 @@ def parser_paths() -> Mapping[str, str]:
 
 @cache
 def _built_in() -> Mapping[str, str]:
-    names = [each.name for each in iter_modules(parsers.__path__) if each.name not in _MADE_HERE]
+    found = {
+        each.kind: each
+        for module in load_modules(parsers, recursive=True)
+        for each in _kinds_in(module)
+    }
+    for module in load_modules(import_module(DROP_IN_PACKAGE)):
+        name = module.__name__.rpartition(".")[2]
+        found |= {each.kind: each for each in _kinds_in(module) if each.kind == name}
     return {
         name: f"{each.__module__}.{each.__name__}"
-        for name in names
-        for each in vars(import_module(f"{parsers.__name__}.{name}")).values()
-        if type(each) is type(Kind) and issubclass(each, Kind) and vars(each).get("kind") == name
+        for name, each in sorted(found.items())
+        if name not in _MADE_HERE
     }
+
+
+def _kinds_in(module: ModuleType) -> list[type[Kind]]:
+    return [
+        each
+        for each in vars(module).values()
+        if type(each) is type(Kind) and issubclass(each, Kind) and vars(each).get("kind")
+    ]
 
 
 def kinds_to_send() -> tuple[Kind, ...]:

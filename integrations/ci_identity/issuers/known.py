@@ -1,10 +1,9 @@
 """All kinds of CI, found by their files."""
 
 from functools import cache
-from importlib import import_module
-from pkgutil import iter_modules
 
 from catalog.errors import InvalidInput
+from common.plugins import load_modules
 from integrations.ci_identity import issuers
 from integrations.ci_identity.issuers.port import Issuer
 
@@ -12,8 +11,7 @@ from integrations.ci_identity.issuers.port import Issuer
 @cache
 def known() -> dict[str, Issuer]:
     """Return every kind by its word, in the order of their titles."""
-    for module in iter_modules(issuers.__path__, f"{issuers.__name__}."):
-        import_module(module.name)
+    load_modules(issuers)
     kinds = sorted(Issuer.__subclasses__(), key=lambda kind: kind.title.lower())
     return {kind.kind: kind() for kind in kinds}
 

@@ -14,7 +14,7 @@ class FoundWrong(Kind):
 
     name = "found_wrong"
     title = "What runs is not what was approved"
-    position = 85
+    position = 86
     events = (DeploymentEvent.FOUND,)
     is_mandatory = True
     verb = "found"

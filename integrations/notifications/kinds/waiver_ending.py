@@ -19,7 +19,7 @@ class WaiverEnding(AboutRequest):
 
     name = "waiver_ending"
     title = "A waiver is about to end"
-    position = 85
+    position = 87
     events = (ReleaseEvent.GATE_WAIVED,)
     verb = "waiverending"
 

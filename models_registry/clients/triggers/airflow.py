@@ -17,7 +17,9 @@ from models_registry.clients.triggers.port import (
     Phase,
     Seen,
     ToolSilent,
+    Trigger,
 )
+from models_registry.models import TriggerKind
 
 _PHASES: Final = {
     "queued": (Phase.WAITING, "The run waits in Airflow; a paused DAG keeps it waiting."),
@@ -102,3 +104,6 @@ def _begun(order: Order) -> Begun:
     dag, run = order.address.rpartition("/")[2], quote(order.own_id)
     page = f"runs/{run}" if _is_three(order) else f"grid?dag_run_id={run}"
     return Begun(order.own_id, f"{_root(order)}/dags/{dag}/{page}")
+
+
+TRIGGERS: Final[dict[str, Trigger]] = {TriggerKind.AIRFLOW: AirflowTrigger()}

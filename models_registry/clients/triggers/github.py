@@ -12,8 +12,17 @@ from typing import Any, Final
 
 from audit.outgoing import Answer
 from models_registry.clients.triggers.asking import Tool, link, text_of
-from models_registry.clients.triggers.port import Begun, Found, Order, Phase, Seen, ToolAway
+from models_registry.clients.triggers.port import (
+    Begun,
+    Found,
+    Order,
+    Phase,
+    Seen,
+    ToolAway,
+    Trigger,
+)
 from models_registry.clients.triggers.traces import from_when, names_other, whose
+from models_registry.models import TriggerKind
 
 PER_PAGE: Final = 50
 _VERSION: Final = "2022-11-28"
@@ -144,3 +153,6 @@ def _seen(run: Mapping[str, Any], begun: Begun) -> Seen:
     if conclusion in _WELL:
         return Seen(Phase.SUCCEEDED, f"The run ended in GitHub: {conclusion}.", begun)
     return Seen(Phase.FAILED, f"The run ended in GitHub: {conclusion[:40]}.", begun)
+
+
+TRIGGERS: Final[dict[str, Trigger]] = {TriggerKind.GITHUB: GitHubTrigger()}

@@ -18,8 +18,10 @@ from models_registry.clients.triggers.port import (
     Seen,
     ToolRefused,
     ToolSilent,
+    Trigger,
 )
 from models_registry.clients.triggers.traces import from_when, names_other, whose
+from models_registry.models import TriggerKind
 
 VARIABLE: Final = "GATEHOUSE_RETRAINING_REQUEST"
 INPUT: Final = "gatehouse_retraining_request"
@@ -169,3 +171,10 @@ def _standing(pipeline: Mapping[str, Any]) -> tuple[Phase, str]:
     if status == "manual":
         return Phase.RUNNING, "The pipeline waits in GitLab until somebody plays a manual job."
     return Phase.FAILED, f"The pipeline ended in GitLab: {status}."
+
+
+TRIGGERS: Final[dict[str, Trigger]] = {
+    TriggerKind.GITLAB: GitLabTrigger(),
+    TriggerKind.GITLAB_INPUTS: GitLabInputsTrigger(),
+    TriggerKind.GITLAB_TRIGGER: GitLabTokenTrigger(),
+}

@@ -12,8 +12,17 @@ from typing import Any, Final
 
 from audit.outgoing import Answer
 from models_registry.clients.triggers.asking import Tool, basic
-from models_registry.clients.triggers.port import Begun, Found, Order, Phase, Seen, ToolRefused
+from models_registry.clients.triggers.port import (
+    Begun,
+    Found,
+    Order,
+    Phase,
+    Seen,
+    ToolRefused,
+    Trigger,
+)
 from models_registry.clients.triggers.traces import from_when, whose
+from models_registry.models import TriggerKind
 
 PARAMETER: Final = "GATEHOUSE_RETRAINING_REQUEST"
 MOST_BUILDS: Final = 50
@@ -165,3 +174,6 @@ def _of_build(tool: Tool, order: Order, begun: Begun, number: str) -> Seen:
     if result in {"SUCCESS", "UNSTABLE"}:
         return Seen(Phase.SUCCEEDED, f"The build ended in Jenkins: {result}.", begun)
     return Seen(Phase.FAILED, f"The build ended in Jenkins: {result}.", begun)
+
+
+TRIGGERS: Final[dict[str, Trigger]] = {TriggerKind.JENKINS: JenkinsTrigger()}

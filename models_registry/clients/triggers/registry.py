@@ -1,25 +1,13 @@
-"""Which tool is which kind of trigger."""
+"""Discovers the retraining triggers: the ``TRIGGERS`` of each module in this package."""
 
 from typing import Final
 
-from models_registry.clients.triggers.airflow import AirflowTrigger
-from models_registry.clients.triggers.github import GitHubTrigger
-from models_registry.clients.triggers.gitlab import (
-    GitLabInputsTrigger,
-    GitLabTokenTrigger,
-    GitLabTrigger,
-)
-from models_registry.clients.triggers.jenkins import JenkinsTrigger
+from common.plugins import load_modules
+from models_registry.clients import triggers
 from models_registry.clients.triggers.port import Trigger
-from models_registry.clients.triggers.webhook import WebhookTrigger
-from models_registry.models import TriggerKind
 
 TOOLS: Final[dict[str, Trigger]] = {
-    TriggerKind.GITLAB: GitLabTrigger(),
-    TriggerKind.GITLAB_INPUTS: GitLabInputsTrigger(),
-    TriggerKind.GITLAB_TRIGGER: GitLabTokenTrigger(),
-    TriggerKind.GITHUB: GitHubTrigger(),
-    TriggerKind.JENKINS: JenkinsTrigger(),
-    TriggerKind.AIRFLOW: AirflowTrigger(),
-    TriggerKind.WEBHOOK: WebhookTrigger(),
+    kind: trigger
+    for module in load_modules(triggers)
+    for kind, trigger in getattr(module, "TRIGGERS", {}).items()
 }

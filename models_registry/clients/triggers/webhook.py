@@ -5,6 +5,7 @@ carries out one id once, so repeating is harmless.
 """
 
 from datetime import datetime
+from typing import Final
 
 import orjson
 from django.utils import timezone
@@ -19,7 +20,9 @@ from models_registry.clients.triggers.port import (
     Phase,
     Seen,
     ToolRefused,
+    Trigger,
 )
+from models_registry.models import TriggerKind
 from models_registry.naming import RETRAINING_TAG
 
 
@@ -68,3 +71,6 @@ def _message(order: Order) -> dict[str, object]:
         "mlflow_tag": {"key": RETRAINING_TAG, "value": order.own_id},
         "log_checkpoint": enclosed_checkpoint(),
     }
+
+
+TRIGGERS: Final[dict[str, Trigger]] = {TriggerKind.WEBHOOK: WebhookTrigger()}

@@ -12,7 +12,7 @@ class WaiversEnding(Section):
 
     name = "waivers_ending"
     title = "Your waivers that end soon"
-    position = 35
+    position = 36
     source = """releases_waiver w JOIN releases_changerequest cr ON cr.number = w.change_request_id
         WHERE w.waived_by_id = %(caller)s AND w.ended_at IS NULL AND w.expires_at > now()
           AND w.expires_at < now() + interval '7 days'"""

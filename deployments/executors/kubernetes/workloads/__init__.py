@@ -1,15 +1,15 @@
 """The kinds of workload that artifacts are bound to: each file with a ``WORKLOAD`` is one."""
 
-from importlib import import_module
-from pkgutil import iter_modules
+import sys
 from typing import Final
 
+from common.plugins import load_modules
 from deployments.clients.cluster import WorkloadKind
 from deployments.executors.kubernetes.workloads.port import BoundWorkload
 
 
 def _found() -> dict[str, BoundWorkload]:
-    modules = [import_module(f"{__name__}.{each.name}") for each in iter_modules(__path__)]
+    modules = load_modules(sys.modules[__name__])
     found = [each.WORKLOAD for each in modules if hasattr(each, "WORKLOAD")]
     order = list(WorkloadKind)
     return {
