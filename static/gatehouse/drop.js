@@ -1,4 +1,4 @@
-// A folder dropped on the form of reports becomes its files. Without this the form takes files that are chosen.
+// Uploads the files in a folder dropped on the report form. Without JavaScript, the file picker still works.
 (function () {
   "use strict";
   const place = document.querySelector("[data-drop]");
@@ -9,13 +9,13 @@
   const fileOf = (entry) => new Promise((done, failed) => entry.file(done, failed));
   const entriesOf = (reader) => new Promise((done, failed) => reader.readEntries(done, failed));
 
-  // A browser hands out the entries of a folder a hundred at a time.
+  // readEntries() returns at most 100 entries per call.
   async function filesIn(entry) {
     if (entry.isFile) return [await fileOf(entry)];
     const reader = entry.createReader();
     const found = [];
     for (let some = await entriesOf(reader); some.length; some = await entriesOf(reader)) {
-      for (const each of some) found.push(...(await filesIn(each)));
+      for (const child of some) found.push(...(await filesIn(child)));
     }
     return found;
   }

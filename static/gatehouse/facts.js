@@ -1,4 +1,4 @@
-// In the editor of a policy: names of facts behind `evidence.`, by a click or as they are typed.
+// Policy editor: inserts and autocompletes fact names after `evidence.`.
 (function () {
   "use strict";
   const editor = document.querySelector("textarea.gh-editor");
@@ -10,7 +10,7 @@
     button,
   }));
 
-  // The kind that the gate around the cursor names, whether before or behind its expression.
+  // Returns the evidence kind of the gate at the cursor. The kind may come before or after the expression.
   function kindHere() {
     const text = editor.value;
     const at = editor.selectionStart;

@@ -1,10 +1,10 @@
-// Behaviour of the pages: small, by attribute, and nothing that a page needs in order to be read or sent.
+// Progressive enhancements, enabled by data attributes. Pages and forms work without them.
 (function () {
   "use strict";
   const root = document.documentElement;
   const announcer = () => document.getElementById("gh-announcer");
 
-  // ── words for people who do not see the page change ─────────────────────────────────────────────
+  // ── Screen reader announcements and toasts ──
 
   function announce(words) {
     const region = announcer();
@@ -30,13 +30,13 @@
     return box;
   }
 
-  // What a page that asks again by itself would say each time.
+  // Shows a toast only once, even if polling triggers it repeatedly.
   function sayOnce(name, words) {
     if (document.querySelector(`[data-once="${name}"]`)) return;
     toast(words).dataset.once = name;
   }
 
-  // ── how long ago; the page itself has every moment in the reader's zone ─────────────────────────
+  // ── Relative times (the server renders absolute times in the user's time zone) ──
 
   const relative = new Intl.RelativeTimeFormat("en", { numeric: "auto" });
   const units = [["day", 86400], ["hour", 3600], ["minute", 60]];
@@ -57,11 +57,11 @@
     }
   }
 
-  // ── copying ─────────────────────────────────────────────────────────────────────────────────────
+  // ── Clipboard ──
 
   async function copy(text) {
     if (navigator.clipboard && window.isSecureContext) return navigator.clipboard.writeText(text);
-    // Plain HTTP on a name other than localhost has no clipboard API.
+    // The Clipboard API is unavailable over plain HTTP, except on localhost.
     const area = document.createElement("textarea");
     area.value = text;
     area.className = "visually-hidden";
@@ -69,7 +69,7 @@
     area.select();
     const done = document.execCommand("copy");
     area.remove();
-    if (!done) throw new Error("refused");
+    if (!done) throw new Error("Copy command failed");
     return undefined;
   }
 
@@ -80,14 +80,14 @@
       announce("Copied");
       window.setTimeout(() => delete button.dataset.copied, 1600);
     } catch (error) {
-      toast("The browser did not let us copy. Select the text and copy it yourself.");
+      toast("Could not copy to the clipboard. Select the text and copy it manually.");
     }
   }
 
-  // ── theme ───────────────────────────────────────────────────────────────────────────────────────
+  // ── Theme ──
 
   const themes = ["auto", "light", "dark"];
-  const themeWords = { auto: "as the system", light: "light", dark: "dark" };
+  const themeWords = { auto: "system", light: "light", dark: "dark" };
 
   function nameTheme() {
     const choice = window.gatehouseTheme.choice();
@@ -99,9 +99,9 @@
     return next;
   }
 
-  // ── forms: sent once, refused where the error is ────────────────────────────────────────────────
+  // ── Forms: prevent double submission ──
 
-  // Signing in again in another tab gives the browser another token; this page's would be refused.
+  // Signing in from another tab rotates the CSRF token, which invalidates the one in this page.
   function bringTokenUpToDate(form) {
     const token = document.cookie.match(/(?:^|; )csrftoken=([^;]+)/);
     if (token && form.elements.csrfmiddlewaretoken) form.elements.csrfmiddlewaretoken.value = token[1];
@@ -118,7 +118,7 @@
     }
     form.dataset.sent = "yes";
     const pressed = event.submitter;
-    // Disabling at once would take the button's own name and value out of what is sent.
+    // Disabling the button immediately would drop its name and value from the submitted data.
     window.setTimeout(() => {
       for (const button of form.querySelectorAll("button[type=submit], button:not([type])")) button.disabled = true;
       if (pressed) pressed.setAttribute("aria-busy", "true");
@@ -134,7 +134,7 @@
     }
   }
 
-  // ── long tables ─────────────────────────────────────────────────────────────────────────────────
+  // ── Tables ──
 
   function wireFilters(scope) {
     for (const box of scope.querySelectorAll("[data-filters]")) {
@@ -151,13 +151,13 @@
           row.hidden = !words.every((word) => text.includes(word));
           if (!row.hidden) shown += 1;
         }
-        announce(`${shown} shown`);
+        announce(`${shown} matching`);
       });
     }
   }
 
-  // On a phone a row becomes a card whose values bear their column's name. The roles say that it is still a
-  // table: browsers forget that once its parts are drawn as blocks. Without scripts it is scrolled sideways.
+  // On mobile, each row becomes a card with labeled values. Explicit ARIA roles preserve the table semantics,
+  // which browsers drop for `display: block`. Without JavaScript, the table scrolls horizontally.
   function stackTables(scope) {
     for (const table of scope.querySelectorAll(".gh-scroll > table.table:not([data-stacked])")) {
       table.dataset.stacked = "yes";
@@ -177,7 +177,7 @@
     }
   }
 
-  // ── the bar at the bottom of a phone leaves when the panel itself is in sight ───────────────────
+  // ── Hide the mobile review bar while the review panel is visible ──
 
   function wireBars(scope) {
     for (const bar of scope.querySelectorAll("[data-hides-for]")) {
@@ -190,7 +190,7 @@
     }
   }
 
-  // ── fields that only count when something else was chosen (catalog/forms/belonging.py) ─────────
+  // ── Conditional fields, shown depending on another field (catalog/forms/belonging.py) ──
 
   function wireBelonging(scope) {
     for (const control of scope.querySelectorAll("[data-for]")) {
@@ -204,7 +204,7 @@
     }
   }
 
-  // What a refreshed part has to say is said once, when it changed.
+  // Announces the status of a refreshed section only when it changes.
   const said = new Map();
   function sayChanges(scope) {
     const speakers = [...scope.querySelectorAll("[data-announce]")];
@@ -240,7 +240,7 @@
 
   document.addEventListener("submit", holdForm);
 
-  // ── on paper nothing is "3 hours ago", and nothing can be unfolded ──────────────────────────────
+  // ── Printing: use absolute times and expand collapsed sections ──
 
   window.addEventListener("beforeprint", () => {
     for (const time of document.querySelectorAll("time[data-moment]")) time.textContent = time.dataset.moment;
@@ -257,7 +257,7 @@
     }
   });
 
-  // ── somebody comes back: to the tab, or to the page by the browser's own button ─────────────────
+  // ── Refresh when the user returns to the tab or navigates back ──
 
   const sayReturn = () => document.dispatchEvent(new CustomEvent("gatehouse:return"));
   window.addEventListener("pageshow", (event) => {
@@ -266,7 +266,7 @@
     if (event.persisted || (way && way.type === "back_forward")) sayReturn();
   });
   document.addEventListener("visibilitychange", () => { if (!document.hidden) sayReturn(); });
-  // What asks again when somebody returns need not ask while nobody looks.
+  // Elements that refresh on return skip polling while the tab is hidden.
   document.addEventListener("htmx:beforeRequest", (event) => {
     if (document.hidden && event.detail.elt.hasAttribute("data-while-seen")) event.preventDefault();
   });
@@ -279,21 +279,21 @@
     target.focus();
   });
 
-  // ── htmx ────────────────────────────────────────────────────────────────────────────────────────
+  // ── htmx ──
 
   document.addEventListener("htmx:afterSwap", (event) => wire(event.detail.target.isConnected ? event.detail.target : document));
   document.addEventListener("htmx:load", (event) => wire(event.detail.elt));
   document.addEventListener("htmx:afterRequest", (event) => releaseForm(event.detail.elt.closest("form")));
   document.addEventListener("htmx:responseError", (event) => {
     const status = event.detail.xhr.status;
-    if (status === 401) sayOnce("signed-out", "You are signed out. Sign in again in another tab, and go on here.");
-    else if (status === 403) sayOnce("not-permitted", "You may not see this any more. Reload the page.");
-    else if (status === 429) toast("Too many requests. Wait a moment.");
-    else toast(`The portal answered ${status}. Reload the page; nothing was changed by this view.`);
+    if (status === 401) sayOnce("signed-out", "Your session has ended. Sign in from another tab to continue here.");
+    else if (status === 403) sayOnce("not-permitted", "You no longer have access to this content. Reload the page.");
+    else if (status === 429) toast("Too many requests. Try again shortly.");
+    else toast(`Could not update this page (HTTP ${status}). No changes were made. Reload the page.`);
   });
   let wasLost = false;
   document.addEventListener("htmx:sendError", () => {
-    if (!wasLost) toast("The portal does not answer. What you see may be old.");
+    if (!wasLost) toast("Cannot connect to Gatehouse. This page may be out of date.");
     wasLost = true;
   });
   document.addEventListener("htmx:afterOnLoad", (event) => {
@@ -301,7 +301,7 @@
     if (event.detail.successful) document.querySelectorAll("[data-once]").forEach((box) => box.remove());
   });
 
-  // ── start ───────────────────────────────────────────────────────────────────────────────────────
+  // ── Initialization ──
 
   root.addEventListener("gatehouse:theme", nameTheme);
   nameTheme();

@@ -1,5 +1,5 @@
-// Runs before the first paint, so that a stored choice never flashes, and the sign-in says where it comes from.
-// Everything else waits.
+// Runs before the first paint to avoid a flash of the wrong theme and to set the time zone cookie before sign-in.
+// All other scripts are deferred.
 (function () {
   "use strict";
   const root = document.documentElement;
@@ -8,7 +8,7 @@
   try {
     choice = localStorage.getItem("gatehouse-theme") || "auto";
   } catch (error) {
-    // Storage may be forbidden; the system's choice still works.
+    // Storage may be blocked. Fall back to the system theme.
   }
 
   function show(wanted) {
@@ -24,7 +24,7 @@
       try {
         localStorage.setItem("gatehouse-theme", wanted);
       } catch (error) {
-        // Then it holds for this page only.
+        // Storage may be blocked. The choice then applies to this page only.
       }
       show(wanted);
     },

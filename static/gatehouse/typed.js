@@ -1,5 +1,5 @@
-// What somebody sends after their session has ended is not taken in: they are led to the sign-in. The browser
-// keeps what they typed, in this tab only, and puts it back into the form when the same person is there again.
+// Preserves form input when a session expires. The server discards the submission and redirects to sign-in.
+// The input is stored for this tab only, and restored when the same user signs in again.
 (function () {
   "use strict";
   const key = "gatehouse-typed";
@@ -11,7 +11,7 @@
     try {
       return JSON.parse(sessionStorage.getItem(key));
     } catch (error) {
-      return null; // storage may be forbidden; the sign-in page says that nothing was taken in
+      return null; // Storage may be blocked. The sign-in page still reports that the form was not submitted.
     }
   }
 
@@ -20,7 +20,7 @@
       if (typed) sessionStorage.setItem(key, JSON.stringify(typed));
       else sessionStorage.removeItem(key);
     } catch (error) {
-      // As above.
+      // Storage may be blocked.
     }
   }
 
@@ -30,18 +30,18 @@
 
   function fieldsOf(form) {
     return [...form.elements].filter(isTyped).map((field) => {
-      const chosen = field.type === "select-multiple" ? [...field.selectedOptions].map((each) => each.value) : null;
+      const chosen = field.type === "select-multiple" ? [...field.selectedOptions].map((option) => option.value) : null;
       return { name: field.name, value: field.value, on: isTicked(field) ? field.checked : null, chosen };
     });
   }
 
-  // Returns whether the form has a place for it.
+  // Restores one value. Returns whether the form accepted it.
   function put(form, typed) {
-    const places = [...form.elements].filter((each) => isTyped(each) && each.name === typed.name);
-    const place = typed.on === null ? places[0] : places.find((each) => each.value === typed.value);
+    const places = [...form.elements].filter((field) => isTyped(field) && field.name === typed.name);
+    const place = typed.on === null ? places[0] : places.find((field) => field.value === typed.value);
     if (!place) return false;
     if (typed.on !== null) place.checked = typed.on;
-    else if (typed.chosen) for (const each of place.options) each.selected = typed.chosen.includes(each.value);
+    else if (typed.chosen) for (const option of place.options) option.selected = typed.chosen.includes(option.value);
     else place.value = typed.value;
     return typed.on !== null || typed.chosen !== null || place.value === typed.value;
   }
@@ -54,16 +54,16 @@
     const words = document.createElement("div");
     const title = document.createElement("strong");
     title.className = "gh-notice-title";
-    title.textContent = "This was not sent: you had been signed out";
+    title.textContent = "The form was not submitted because your session ended";
     const text = document.createElement("p");
     text.textContent = form && !left.length
-      ? "What you typed is back. Look at it, and send it again."
-      : "What found no place in the form any more stands here, to be copied:";
+      ? "Your input was restored. Review it and submit the form again."
+      : "Some input could not be restored. You can copy it from here:";
     words.append(title, text);
-    for (const each of left) {
+    for (const field of left) {
       const lost = document.createElement("p");
       lost.className = "gh-break";
-      lost.textContent = each.value;
+      lost.textContent = field.value;
       words.append(lost);
     }
     notice.append(words);
@@ -72,8 +72,8 @@
   }
 
   function putBack(typed) {
-    const form = [...document.forms].find((each) => each.method === "post" && placeOf(each) === typed.place);
-    const left = typed.fields.filter((each) => !(form && put(form, each)) && each.value && each.on !== false);
+    const form = [...document.forms].find((other) => other.method === "post" && placeOf(other) === typed.place);
+    const left = typed.fields.filter((field) => !(form && put(form, field)) && field.value && field.on !== false);
     const folded = form && form.closest("details");
     if (folded) folded.open = true;
     const dialog = form && form.closest("dialog");
@@ -90,7 +90,7 @@
   const typed = kept();
   if (!typed) return;
   if (signIn) {
-    // A wrong password shows the page again, which does not know any more why.
+    // Persist the flag: after a failed sign-in, the page no longer carries it.
     if (signIn.dataset.signIn === "unsent") keep({ ...typed, isUnsent: true });
     return;
   }
