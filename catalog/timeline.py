@@ -4,12 +4,10 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
-from django.db.models import QuerySet
 from django.urls import reverse
 
 from audit.models import Event
 from audit.sentences import looks, with_sentences
-from catalog.prepared_query import Parameter, PreparedQuery
 
 MOST: Final = 200
 """Events on a page; the audit log has the others."""
@@ -27,14 +25,10 @@ class Entry:
     url: str
 
 
-@PreparedQuery
-def _newest() -> QuerySet[Event]:
-    return Event.objects.filter(stream=Parameter("stream")).order_by("-stream_seq")[:MOST]
-
-
 def newest_of(stream: str) -> list[Event]:
     """Return the newest events of a stream with their sentences, oldest first; two queries."""
-    return with_sentences(reversed(_newest(stream=stream)))
+    events = Event.objects.filter(stream=stream).order_by("-stream_seq")[:MOST]
+    return with_sentences(reversed(list(events)))
 
 
 def entry_of(event: Event, *, number: int, may_read_log: bool) -> Entry:

@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from django.db.models import Q, QuerySet
 
 from catalog.models import Bar, Environment, Project
-from catalog.prepared_query import PreparedQuery
 from deployments.models import Deployment
 from deployments.running import Now, what_runs
 from releases.bars import BarOn
@@ -38,11 +37,6 @@ def barred_in(places: Iterable[tuple[Environment, Now]]) -> dict[int, list[BarOn
     }
 
 
-@PreparedQuery
-def _standing_bars() -> QuerySet[Bar]:
-    return Bar.objects.standing().only("digest")
-
-
 def barred_places(
     projects: "Callable[[], QuerySet[Project] | Sequence[Project]]",
 ) -> list[BarredPlace]:
@@ -50,7 +44,7 @@ def barred_places(
 
     One query where nothing is barred: then nobody asks for them.
     """
-    digests = {bar.digest for bar in _standing_bars()}
+    digests = set(Bar.objects.standing().values_list("digest", flat=True))
     if not digests:
         return []
     content = Q(content_digest__in=digests) | Q(artifact_versions__digest__in=digests)

@@ -7,13 +7,12 @@ from datetime import datetime, timedelta
 from functools import cached_property
 from typing import Any, Final
 
-from django.db.models import Q, QuerySet
+from django.db.models import Q
 from django.utils import timezone
 
-from catalog.prepared_query import Parameter, PreparedQuery, among
 from releases.gates import EvidenceSeen, Gate
 from releases.models import ChangeRequest, Evidence, NamedBy, ReleaseItem, ReportRun
-from releases.models.evidence import is_about_content
+from releases.models.evidence import EvidenceQuerySet, is_about_content
 from releases.outcomes import EvidenceOutcome
 from releases.parsers.known import kind_named
 from releases.parsers.port import Parsed
@@ -138,10 +137,8 @@ def group_by_version(rows: Iterable[Evidence]) -> dict[tuple[int | None, str], l
     return groups
 
 
-@PreparedQuery
-def _about_a_release() -> QuerySet[Evidence]:
-    about = Q(is_about_content(Parameter("versions"))) | Q(release=Parameter("release"))
-    return Evidence.objects.counting().with_labels().filter(about, among("kind", "kinds"))
+def _counting(kinds: Collection[str]) -> EvidenceQuerySet:
+    return Evidence.objects.counting().with_labels().filter(kind__in=kinds)
 
 
 def reports_on(
@@ -151,9 +148,8 @@ def reports_on(
     if not kinds:
         return {}
     versions = [item.artifact_version_id for item in items]
-    found = group_by_version(
-        _about_a_release(versions=versions, release=change_request.release_id, kinds=list(kinds))
-    )
+    about = Q(is_about_content(versions)) | Q(release=change_request.release_id)
+    found = group_by_version(_counting(kinds).filter(about))
     ran = _runs_of(row for rows in found.values() for row in rows)
     return {
         (version, kind): Reports([*found[None, kind], *found[version, kind]], ran)
@@ -176,12 +172,6 @@ def together(rows: Sequence[Evidence]) -> Sequence[Parsed]:
     return kind_named(rows[0].kind).together(said) if len(said) > 1 else said
 
 
-@PreparedQuery
-def _counting() -> QuerySet[Evidence]:
-    reports = Evidence.objects.counting().with_labels().about_content(Parameter("versions"))
-    return reports.filter(among("kind", "kinds"))
-
-
 def merged_reports(
     versions: Collection[int], kinds: Collection[str]
 ) -> Mapping[tuple[int, str], Parsed]:
@@ -192,7 +182,7 @@ def merged_reports(
     """
     now = timezone.now()
     said: dict[tuple[int, str], list[Parsed]] = defaultdict(list)
-    groups = group_by_version(_counting(versions=list(versions), kinds=list(kinds)))
+    groups = group_by_version(_counting(kinds).about_content(versions))
     for (version, kind), rows in groups.items():
         for row in rows:
             has_run_out = row.valid_until is not None and row.valid_until <= now

@@ -7,13 +7,11 @@ from datetime import datetime
 from typing import Any, Final
 from urllib.parse import urlencode
 
-from django.db.models import QuerySet
 from django.urls import reverse
 from django.utils import timezone
 
-from catalog.models import Environment
+from catalog.models import Environment, Project
 from catalog.permissions import Permission
-from catalog.prepared_query import Parameter, PreparedQuery
 from catalog.views.projects import ProjectPage
 from deployments.barred import barred_in
 from deployments.executors.registry import executor_of
@@ -36,31 +34,16 @@ WAITING_SHOWN: Final = 3
 """Change requests on the card of an environment."""
 
 
-@PreparedQuery
-def _environments() -> QuerySet[Environment]:
-    of_project = Environment.objects.filter(project=Parameter("project"))
-    return with_sight(of_project.order_by("position").select_related("target"))
-
-
-@PreparedQuery
-def _newest_releases() -> QuerySet[Release]:
-    of_project = Release.objects.filter(project=Parameter("project"))
-    return of_project.select_related("sealed_by").order_by("-id")[:RECENT]
-
-
-@PreparedQuery
-def _shown_requests() -> QuerySet[ChangeRequest]:
+def _shown_requests(project: Project) -> list[ChangeRequest]:
     """The newest ones, what goes on, and emergencies to be reviewed."""
-    newest = (
-        ChangeRequest.objects.filter(project=Parameter("project")).order_by("-number").values("pk")
-    )
+    newest = ChangeRequest.objects.filter(project=project).order_by("-number").values("pk")
     shown = newest[:RECENT].union(
         newest.filter(state__in=UNDER_WAY)[:MOST_UNDER_WAY],
         newest.filter(review__isnull=False, review__reviewed_at=None)[:RECENT],
         all=True,
     )
     found = ChangeRequest.objects.filter(pk__in=shown).order_by("-number")
-    return found.select_related("release", "requested_by", "review__owner")
+    return list(found.select_related("release", "requested_by", "review__owner"))
 
 
 @dataclass(kw_only=True)
@@ -96,13 +79,14 @@ class OverviewPage(ProjectPage):
 
     def context(self) -> dict[str, Any]:
         """Show the environments, and what happened lately."""
-        everywhere = _environments(project=self.project.pk)
+        environments = Environment.objects.filter(project=self.project).order_by("position")
+        everywhere = list(with_sight(environments.select_related("target")))
         standing = what_runs(each for each in everywhere if each.retired_at is None)
         requests, barred = self._requests(everywhere), barred_in(standing)
         waiting = _waiting(requests)
         now = timezone.now()
         calendars = calendars_of([environment for environment, _ in standing], at=now)
-        releases = _newest_releases(project=self.project.pk)
+        releases = Release.objects.filter(project=self.project).select_related("sealed_by")
         return {
             **super().context(),
             "environments": [
@@ -131,7 +115,7 @@ class OverviewPage(ProjectPage):
                     "by": each.sealed_by.display_name,
                     "kind": kind_of(each.sealed_by),
                 }
-                for each in releases
+                for each in releases.order_by("-id")[:RECENT]
             ],
             "may_audit": self.permissions.may(Permission.VIEW_AUDIT),
             "may_manage": self.permissions.may(Permission.MANAGE_PROJECT),
@@ -142,7 +126,7 @@ class OverviewPage(ProjectPage):
 
     def _requests(self, everywhere: Iterable[Environment]) -> list[ChangeRequest]:
         """Return those that the page shows, with what it knows already; one query."""
-        requests = _shown_requests(project=self.project.pk)
+        requests = _shown_requests(self.project)
         environments = {each.pk: each for each in everywhere}
         for request in requests:
             request.project = self.project

@@ -3,11 +3,10 @@
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from django.db.models import Q, QuerySet
+from django.db.models import Q
 from django.utils import timezone
 
 from catalog.models import User
-from catalog.prepared_query import Parameter, PreparedQuery
 from releases.models import ModelCard
 
 
@@ -18,15 +17,10 @@ class CardNotice(NamedTuple):
     state: str
 
 
-@PreparedQuery
-def _one_to_look_at() -> QuerySet[ModelCard]:
-    is_due = Q(next_review_at__lte=Parameter("now")) | Q(is_sent_back=True)
-    return ModelCard.objects.filter(is_due, owner=Parameter("owner")).order_by()[:1]
-
-
 def notices_for(owner: User) -> Iterator[CardNotice]:
     """Yield what is to be done about the person's own cards; one query while there is nothing."""
-    if not _one_to_look_at(owner=owner.pk, now=timezone.now()):
+    is_due = Q(next_review_at__lte=timezone.now()) | Q(is_sent_back=True)
+    if not ModelCard.objects.filter(is_due, owner=owner).exists():
         return
     seen = ModelCard.objects.filter(owner=owner).visible_to(owner)
     if count := seen.overdue().count():

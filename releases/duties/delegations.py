@@ -13,7 +13,6 @@ from django.db.models import F, QuerySet
 from django.db.models.functions import Coalesce, Greatest, Least
 
 from catalog.models import Deputy
-from catalog.prepared_query import Parameter, PreparedQuery
 
 
 @dataclass(frozen=True)
@@ -69,10 +68,9 @@ class Delegations:
                 yield link.source_membership
 
 
-@PreparedQuery
-def _delegates() -> QuerySet[Any]:
+def _delegates(project_id: int) -> QuerySet[Any]:
     # PostgreSQL's GREATEST and LEAST ignore NULL.
-    return Deputy.objects.filter(stands_for__project=Parameter("project")).annotate(
+    return Deputy.objects.filter(stands_for__project=project_id).annotate(
         principal=F("absence__person"),
         starts_at=Greatest("absence__starts_at", Coalesce("named_at", "membership__created_at")),
         due_at=Least(
@@ -98,6 +96,6 @@ def load_delegations(project_id: int) -> Delegations:
                 ends_at=min(row.due_at, row.removed_at or row.due_at),
                 is_revoked=row.removed_at is not None and row.removed_at < row.due_at,
             )
-            for row in _delegates(project=project_id)
+            for row in _delegates(project_id)
         ]
     )

@@ -12,7 +12,6 @@ from django.db.models.functions import JSONObject
 from django.utils import timezone
 
 from catalog.models import ArtifactVersion, Project
-from catalog.prepared_query import Parameter
 from releases.models.release import Release
 from releases.outcomes import EvidenceOutcome
 
@@ -39,11 +38,11 @@ def labels_sql(version_id: str) -> str:
     return f"{_LABELS}{version_id})"
 
 
-def is_about_content(versions: Iterable[int] | Parameter) -> models.Func:
+def is_about_content(versions: Iterable[int]) -> models.Func:
     """Return the condition that a report is about one of the versions, or another label of its digest."""
     return models.Func(
         models.F("artifact_version"),
-        versions if isinstance(versions, Parameter) else models.Value(list(versions), _IDS),
+        models.Value(list(versions), _IDS),
         template="%(expressions)s)))",
         arg_joiner=f" = ANY ({_LABELS}ANY (",
         output_field=models.BooleanField(),
@@ -62,7 +61,7 @@ class EvidenceQuerySet(models.QuerySet["Evidence"]):
         moment = at or timezone.now()
         return self.filter(models.Q(valid_until=None) | models.Q(valid_until__gt=moment))
 
-    def about_content(self, versions: Iterable[int] | Parameter) -> "EvidenceQuerySet":
+    def about_content(self, versions: Iterable[int]) -> "EvidenceQuerySet":
         """Return the reports about the versions' digests, whichever label they were uploaded to."""
         return self.filter(is_about_content(versions))
 
