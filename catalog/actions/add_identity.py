@@ -14,7 +14,7 @@ from catalog.reach import reevaluate_authorship
 from catalog.validation import check_fields, refusing_duplicates
 
 
-@reviewed_action
+@reviewed_action("add_identity")
 def add_identity(person: User, *, kind: str, value: str, by: User) -> Identity:
     """Note an identity. It decides who may not sign what, so nobody notes their own.
 

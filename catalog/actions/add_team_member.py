@@ -14,7 +14,7 @@ from catalog.protection.review import reviewed_action
 from catalog.reach import projects_of_team
 
 
-@reviewed_action
+@reviewed_action("add_team_member")
 def add_team_member(team: Team, person: User, *, by: User) -> Team:
     """Add a person to a team, wherever the team has roles.
 

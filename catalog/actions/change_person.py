@@ -14,7 +14,7 @@ from catalog.reach import reevaluate_authorship
 from catalog.validation import apply_changes, refusing_duplicates
 
 
-@reviewed_action
+@reviewed_action("change_person")
 def change_person(
     person: User,
     *,

@@ -19,7 +19,7 @@ from catalog.protection.switch import apply_required_protection
 from catalog.validation import apply_changes, in_words
 
 
-@reviewed_action
+@reviewed_action("change_project")
 def change_project(
     project: Project,
     *,

@@ -16,7 +16,7 @@ from catalog.validation import apply_changes
 from catalog.verbs import check_verbs
 
 
-@reviewed_action
+@reviewed_action("change_role")
 def change_role(
     role: Role,
     *,

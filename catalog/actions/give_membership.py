@@ -29,7 +29,7 @@ MANAGING = frozenset(
 )
 
 
-@reviewed_action
+@reviewed_action("give_membership")
 def give_membership(
     project: Project,
     *,

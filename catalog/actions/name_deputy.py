@@ -15,7 +15,7 @@ from catalog.protection.access import review_delegate
 from catalog.protection.review import reviewed_action
 
 
-@reviewed_action
+@reviewed_action("name_deputy")
 def name_deputy(absence: Absence, membership: Membership, *, person: User, by: User) -> Deputy:
     """Name who has the role meanwhile. It begins and ends by itself.
 

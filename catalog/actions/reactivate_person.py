@@ -13,7 +13,7 @@ from catalog.protection.review import reviewed_action
 from catalog.reach import projects_of
 
 
-@reviewed_action
+@reviewed_action("reactivate_person")
 def reactivate_person(person: User, *, by: User) -> User:
     """Let the account act again, with the memberships that are still in force; tokens stay revoked.
 

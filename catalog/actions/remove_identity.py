@@ -13,7 +13,7 @@ from catalog.protection.review import reviewed_action
 from catalog.reach import reevaluate_authorship
 
 
-@reviewed_action
+@reviewed_action("remove_identity")
 def remove_identity(identity: Identity, *, by: User) -> None:
     """Remove an identity. Nobody removes their own: it may be what keeps them from signing.
 

@@ -1,13 +1,26 @@
 """Convert an action's arguments to JSON and back. Model instances are stored by primary key."""
 
-from collections.abc import Iterable, Mapping
-from dataclasses import fields, is_dataclass
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import fields
 from datetime import datetime
-from typing import Any
+from typing import Any, TypeVar
 
 from django.apps import apps
 from django.db.models import Model
-from django.utils.module_loading import import_string
+
+T = TypeVar("T")
+
+_dataclasses: dict[str, type] = {}
+
+
+def storable(name: str) -> Callable[[type[T]], type[T]]:
+    """Allow a dataclass as an argument. ``name`` and the field names are stored, so they must not change."""
+
+    def register(cls: type[T]) -> type[T]:
+        _dataclasses[name] = cls
+        return cls
+
+    return register
 
 
 def encode(value: Any) -> Any:
@@ -18,10 +31,9 @@ def encode(value: Any) -> Any:
         return {"model": value._meta.label, "pk": value.pk}
     if isinstance(value, datetime):
         return {"datetime": value.isoformat()}
-    if is_dataclass(value):
+    if name := next((name for name, cls in _dataclasses.items() if type(value) is cls), None):
         values = {field.name: encode(getattr(value, field.name)) for field in fields(value)}
-        cls = value.__class__
-        return {"dataclass": f"{cls.__module__}.{cls.__qualname__}", "fields": values}
+        return {"dataclass": name, "fields": values}
     if isinstance(value, Mapping):
         return {"items": [[key, encode(item)] for key, item in value.items()]}
     if isinstance(value, Iterable):
@@ -34,6 +46,7 @@ def decode(value: Any) -> Any:
 
     Raises:
         ObjectDoesNotExist: a referenced row was deleted.
+        LookupError: a model or dataclass no longer exists.
     """
     match value:
         case list():
@@ -42,8 +55,9 @@ def decode(value: Any) -> Any:
             return apps.get_model(label)._default_manager.get(pk=pk)
         case {"datetime": text}:
             return datetime.fromisoformat(text)
-        case {"dataclass": path, "fields": values}:
-            instance = object.__new__(import_string(path))
+        case {"dataclass": stored_name, "fields": values}:
+            # Older rows store a dotted path that ends in the name.
+            instance: object = object.__new__(_dataclasses[stored_name.rpartition(".")[2]])
             for name, item in values.items():
                 object.__setattr__(instance, name, decode(item))
             return instance

@@ -9,12 +9,11 @@ import json
 from collections.abc import Callable, Iterable, Mapping
 from contextvars import ContextVar
 from dataclasses import dataclass
-from functools import wraps
+from functools import cache, wraps
 from typing import Any, ParamSpec, TypeVar, cast
 
-from django.core.exceptions import ObjectDoesNotExist
+from django.core.exceptions import ImproperlyConfigured, ObjectDoesNotExist
 from django.db import transaction
-from django.utils.module_loading import import_string
 
 from audit.origin import Origin, coming_from, current_origin
 from audit.record import record
@@ -25,6 +24,7 @@ from catalog.protection.arguments import decode, encode
 from catalog.protection.diff import build_diff
 from catalog.protection.errors import ApprovalRequired, ConfigChangeOutdated
 from catalog.protection.reviewers import find_authors, find_reviewers
+from common.plugins import load_app_modules, load_modules
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -45,28 +45,46 @@ class _Replay:
 
 
 _replay: ContextVar[_Replay | None] = ContextVar("config_change_replay", default=None)
+_actions: dict[str, Callable[..., Any]] = {}
 
 
-def reviewed_action(action: Callable[P, R]) -> Callable[P, R]:
-    """Run a module-level action in its own transaction, and store the call if it needs a second person.
+def reviewed_action(name: str) -> Callable[[Callable[P, R]], Callable[P, R]]:
+    """Run an action in its own transaction, and store the call if it needs a second person.
 
-    The action takes the acting user as the keyword ``by``. Its other arguments are stored, so they must not
-    contain secrets.
+    The action is defined in an app's ``actions`` package and takes the acting user as the keyword ``by``. Its
+    other arguments are stored, so they must not contain secrets.
+
+    Args:
+        name: identifies the action in pending changes. Keep it when the function is renamed or moved.
     """
 
-    @wraps(action)
-    def run(*args: P.args, **kwargs: P.kwargs) -> R:
-        try:
-            with transaction.atomic(durable=True):
-                return action(*args, **kwargs)
-        except _ReviewNeeded as needed:
-            change = needed.change
-            change.action = f"{action.__module__}.{action.__name__}"
-            change.proposed_by = cast("User", kwargs.pop("by"))
-            change.arguments = encode([args, kwargs])
-            raise ApprovalRequired(_propose(change, needed.environments)) from None
+    def decorate(action: Callable[P, R]) -> Callable[P, R]:
+        if _actions.setdefault(name, action) is not action:
+            raise ImproperlyConfigured(f"Two reviewed actions are named {name!r}.")
 
-    return run
+        @wraps(action)
+        def run(*args: P.args, **kwargs: P.kwargs) -> R:
+            try:
+                with transaction.atomic(durable=True):
+                    return action(*args, **kwargs)
+            except _ReviewNeeded as needed:
+                change = needed.change
+                change.action = name
+                change.proposed_by = cast("User", kwargs.pop("by"))
+                change.arguments = encode([args, kwargs])
+                raise ApprovalRequired(_propose(change, needed.environments)) from None
+
+        return run
+
+    return decorate
+
+
+@cache
+def reviewed_actions() -> Mapping[str, Callable[..., Any]]:
+    """Return the undecorated actions by name, including those that this process has not imported yet."""
+    packages = [module for module in load_app_modules("actions") if hasattr(module, "__path__")]
+    load_modules(*packages, recursive=True)
+    return _actions
 
 
 def require_second_person(
@@ -146,9 +164,10 @@ def replay_action(change: ConfigChange) -> None:
         DomainError: the action rejects the call.
     """
     try:
-        action = import_string(change.action).__wrapped__
+        # Older rows store a dotted path that ends in the name.
+        action = reviewed_actions()[change.action.rpartition(".")[2]]
         args, kwargs = decode(change.arguments)
-    except (ImportError, ObjectDoesNotExist):
+    except (LookupError, ObjectDoesNotExist):
         raise ConfigChangeOutdated(_STATE_CHANGED) from None
     replay = _Replay(change.fingerprint)
     token = _replay.set(replay)

@@ -7,6 +7,7 @@ from typing import Any
 from audit.record import record
 from catalog.models import Artifact, Environment, User
 from catalog.permissions import Permission, require
+from catalog.protection.arguments import storable
 from catalog.protection.review import reviewed_action
 from catalog.validation import check_fields, refusing_duplicates
 from deployments.audit_events import DeploymentEvent
@@ -20,6 +21,7 @@ from deployments.queue import nudge_reevaluation_of
 from deployments.target_lock import lock_target, refuse_while_carried_out
 
 
+@storable("BindingSpec")
 @dataclass(frozen=True, kw_only=True)
 class BindingSpec:
     """Where an artifact runs; of the fields after ``adopt`` each kind of workload takes its own."""
@@ -37,7 +39,7 @@ class BindingSpec:
     canary_hold_seconds: int = 60
 
 
-@reviewed_action
+@reviewed_action("add_binding")
 def add_binding(
     environment: Environment, artifact: Artifact, spec: BindingSpec, *, by: User
 ) -> WorkloadBinding:

@@ -14,7 +14,7 @@ from catalog.validation import check_reason
 from deployments.closing import forget_findings, refuse_under_way
 
 
-@reviewed_action
+@reviewed_action("archive_project")
 def archive_project(project: Project, *, reason: str, by: User) -> Project:
     """Archive it and retire its environments. Whoever saw it goes on seeing it.
 

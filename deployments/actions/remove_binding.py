@@ -12,7 +12,7 @@ from deployments.queue import nudge_reevaluation_of
 from deployments.target_lock import lock_target, refuse_while_carried_out
 
 
-@reviewed_action
+@reviewed_action("remove_binding")
 def remove_binding(environment: Environment, binding_id: int, *, by: User) -> Target:
     """Unbind; what the container runs now, it runs on.
 

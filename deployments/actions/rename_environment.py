@@ -20,7 +20,7 @@ from releases.policy_document import Policy
 from releases.protection.rules import find_prerequisite_rules
 
 
-@reviewed_action
+@reviewed_action("rename_environment")
 def rename_environment(environment: Environment, *, name: str, by: User) -> Environment:
     """Rename it.
 

@@ -14,7 +14,7 @@ from catalog.validation import check_reason
 from deployments.closing import forget_findings, refuse_under_way
 
 
-@reviewed_action
+@reviewed_action("retire_environment")
 def retire_environment(environment: Environment, *, reason: str, by: User) -> Environment:
     """Retire it. What runs there runs on, and is no longer looked at.
 

@@ -7,6 +7,7 @@ from audit.record import record
 from catalog.locking import locked
 from catalog.models import Environment, User
 from catalog.permissions import Permission, require
+from catalog.protection.arguments import storable
 from catalog.protection.review import reviewed_action
 from catalog.validation import complaints_of, refuse
 from deployments.audit_events import DeploymentEvent
@@ -25,6 +26,7 @@ SHORTEST = 10
 """Seconds."""
 
 
+@storable("TargetSpec")
 @dataclass(init=False)
 class TargetSpec:
     """What the target is to be: the executor's kind, the time limit, and the fields that the executor has."""
@@ -42,7 +44,7 @@ class TargetSpec:
         self.fields = fields
 
 
-@reviewed_action
+@reviewed_action("set_target")
 def set_target(environment: Environment, spec: TargetSpec, *, by: User) -> Target:
     """Set or replace the target; its bindings stay. Approvals of open change requests are void then.
 

@@ -11,7 +11,7 @@ from models_registry.audit_events import ModelEvent
 from models_registry.models import AliasOrder, EnvironmentAlias
 
 
-@reviewed_action
+@reviewed_action("choose_alias")
 def choose_alias(environment: Environment, alias: str, *, by: User) -> EnvironmentAlias:
     """Choose the alias; empty for none. Aliases that were set before stay as they are in MLflow.
 

@@ -18,7 +18,7 @@ from releases.models import BaselinePolicy, Policy, PolicyVersion
 from releases.protection.policy_strength import is_at_least_as_strict
 
 
-@reviewed_action
+@reviewed_action("activate_baseline")
 def activate_baseline(
     policy_version: PolicyVersion,
     *,

@@ -18,7 +18,7 @@ from releases.protection.policy_strength import is_at_least_as_strict
 from releases.protection.policy_summary import summarize_for_review
 
 
-@reviewed_action
+@reviewed_action("activate_policy")
 def activate_policy(
     environment: Environment, policy_version: PolicyVersion, *, by: User
 ) -> PolicyActivation:

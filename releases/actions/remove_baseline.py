@@ -14,7 +14,7 @@ from releases.marking import mark_for_evaluation
 from releases.models import BaselinePolicy, Policy
 
 
-@reviewed_action
+@reviewed_action("remove_baseline")
 def remove_baseline(policy: Policy, *, by: User) -> None:
     """End the baseline once a second person approves. Protected environments stay protected.
 

@@ -23,7 +23,7 @@ from releases.protection.evidence_kinds import review_evidence_kind
 MOST_EXAMPLES: Final = 5
 
 
-@reviewed_action
+@reviewed_action("save_kind")
 def save_kind(definition: Any, *, examples: Sequence[str], by: User) -> CustomKind:
     """Save the next version of a kind. Reports that are there keep what was read from them.
 

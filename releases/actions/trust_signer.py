@@ -19,7 +19,7 @@ _PARTS_OF_A_ROOT: Final = ("certificateAuthorities",)
 _REVIEWED_FIELDS: Final = ("name", "public_key", "issuer", "identity", "repository", "trusted_root")
 
 
-@reviewed_action
+@reviewed_action("trust_signer")
 def trust_signer(
     project: Project,
     *,
