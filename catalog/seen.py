@@ -8,16 +8,11 @@ from catalog.from_json import made
 from catalog.models import Project, User
 from catalog.project_permissions import PERMISSIONS_IN_PROJECT, ProjectPermissions, permissions_of
 from catalog.statement import rows_of
+from catalog.visibility import project_is_visible_sql, visibility_parameters
 
-_VISIBLE: Final = """
-FROM catalog_project p
-WHERE p.slug = %(slug)s AND (%(sees_everything)s OR EXISTS (
-    SELECT FROM catalog_projectuserobjectpermission seen
-    JOIN auth_permission verb ON verb.id = seen.permission_id AND verb.codename = 'view_project'
-    WHERE seen.content_object_id = p.id AND seen.user_id = %(caller)s
-      AND (seen.expires_at IS NULL OR seen.expires_at > now())
-))
-"""
+_VISIBLE: Final = (
+    f"FROM catalog_project p WHERE p.slug = %(slug)s AND {project_is_visible_sql('p.id')}"
+)
 _PROJECT: Final = f"SELECT to_json(p)::text {_VISIBLE}"
 _WITH_HELD: Final = f"SELECT to_json(p)::text, {PERMISSIONS_IN_PROJECT}::text {_VISIBLE}"
 
@@ -43,4 +38,4 @@ def project_with_permissions(
 
 
 def _named(slug: str, caller: User) -> dict[str, object]:
-    return {"slug": slug, "sees_everything": caller.is_superuser, "caller": caller.pk}
+    return {"slug": slug, **visibility_parameters(caller)}

@@ -4,13 +4,15 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from django.conf import settings
-from django.contrib.postgres.expressions import ArraySubquery
 from django.contrib.postgres.fields import ArrayField
 from django.core.validators import RegexValidator
 from django.db import models
+from django.db.models.expressions import RawSQL
 from django.utils import timezone
 from guardian.managers import UserObjectPermissionManager
 from guardian.models import UserObjectPermissionBase
+
+from catalog.visibility import sees_all_projects, visible_project_ids_sql
 
 if TYPE_CHECKING:
     from catalog.models.user import User
@@ -39,16 +41,15 @@ class ProjectQuerySet(models.QuerySet["Project"]):
 
     def visible_to(self, user: "User") -> "ProjectQuerySet":
         """Return what this account may see; start every lookup here."""
-        if user.is_superuser and user.is_active:
+        if sees_all_projects(user):
             return self
         return self.filter(pk__in=visible_project_ids(user))
 
 
-def visible_project_ids(user: "User") -> "models.QuerySet[Any, Any]":
+def visible_project_ids(user: "User") -> RawSQL:
     """Return the ids of the projects in which the account has a role; a superuser sees the others as well."""
-    grants = ProjectUserObjectPermission.objects.held_by(user, "view_project")
-    ids: models.QuerySet[Any, Any] = grants.values("content_object_id")
-    return ids
+    sql = visible_project_ids_sql(user_id="%s", now="%s")
+    return RawSQL(sql, [user.pk, timezone.now()], models.BigIntegerField())  # noqa: S611 -- constants
 
 
 def in_visible_project(user: "User", column: str = "project_id") -> models.Func:
@@ -59,9 +60,9 @@ def in_visible_project(user: "User", column: str = "project_id") -> models.Func:
     """
     return models.Func(
         models.F(column),
-        ArraySubquery(visible_project_ids(user)),
+        visible_project_ids(user),
         template="%(expressions)s)",
-        arg_joiner=" = ANY (",
+        arg_joiner=" = ANY (ARRAY",
         output_field=models.BooleanField(),
     )
 

@@ -10,6 +10,7 @@ from catalog.from_json import made
 from catalog.models import Artifact, ArtifactVersion, Environment, Project, Role, User
 from catalog.project_permissions import PERMISSIONS_IN_PROJECT, ProjectPermissions, permissions_of
 from catalog.statement import rows_of
+from catalog.visibility import project_is_visible_sql, visibility_parameters
 from deployments.models import Deployment, DeploymentStep
 from integrations.forges.models import Repository
 from releases.models import (
@@ -27,7 +28,6 @@ from releases.models import (
     Statement,
     Waiver,
 )
-from releases.seen import IN_VISIBLE_PROJECT, parameters_of
 from releases.states import UNDER_WAY
 
 _ACCOUNT: Final = """json_build_object(
@@ -37,7 +37,11 @@ _ACCOUNT: Final = """json_build_object(
 _STORY: Final = (
     (Path(__file__).parent / "story.sql")
     .read_text(encoding="utf-8")
-    .format(account=_ACCOUNT, permissions=PERMISSIONS_IN_PROJECT, visible=IN_VISIBLE_PROJECT)
+    .format(
+        account=_ACCOUNT,
+        permissions=PERMISSIONS_IN_PROJECT,
+        visible=project_is_visible_sql("cr.project_id"),
+    )
 )
 _UNDER_WAY: Final = [str(state) for state in UNDER_WAY]
 
@@ -91,7 +95,7 @@ class Parts:
 def read(number: int, reader: User) -> Parts | None:
     """Return a change request that the reader may see."""
     asked = {"number": number, "under_way": _UNDER_WAY}
-    rows = rows_of(_STORY, parameters_of(reader) | asked)
+    rows = rows_of(_STORY, visibility_parameters(reader) | asked)
     return _parts(orjson.loads(rows[0][0]), reader) if rows else None
 
 

@@ -6,10 +6,10 @@ from typing import Any, Final
 
 from catalog.models import User
 from catalog.statement import rows_of
+from catalog.visibility import visibility_parameters
 from portal.inbox.registry import known_sections
 from portal.inbox.section import MINE, REQUEST_ROW, Section
 from releases.rows import listed_by_number, row_of
-from releases.seen import parameters_of
 
 # One more than is shown says whether there are more.
 _CHOSEN: Final = """(
@@ -102,7 +102,7 @@ def _is_of_requests(section: Section) -> bool:
 
 
 def _parameters(reader: User, page: int) -> dict[str, Any]:
-    own: dict[str, Any] = {**parameters_of(reader), "page": page}
+    own: dict[str, Any] = {**visibility_parameters(reader), "page": page}
     for each in known_sections():
         own |= each.parameters()
     return own

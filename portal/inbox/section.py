@@ -5,8 +5,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from catalog.models import User
+from catalog.visibility import project_is_visible_sql
 from releases.rows import Listed
-from releases.seen import IN_VISIBLE_PROJECT
 
 REQUEST_ROW: Final = "components/request_row.html"
 MINE: Final = """mine AS (
@@ -85,4 +85,4 @@ class Section(ABC):
     @property
     def visible(self) -> str:
         """SQL: its change requests in projects that the reader may see."""
-        return f"FROM {self.source} AND {IN_VISIBLE_PROJECT}"
+        return f"FROM {self.source} AND {project_is_visible_sql('cr.project_id')}"

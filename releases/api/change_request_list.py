@@ -12,8 +12,8 @@ from django_filters import rest_framework as filters
 from catalog.api.listing import UTC, Fetch, Listing, checked
 from catalog.models import Project, User
 from catalog.models.project import is_called
+from catalog.visibility import visibility_parameters, visible_project_ids_sql
 from releases.models import ChangeKind, ChangeRequest
-from releases.seen import AMONG_VISIBLE_PROJECTS, parameters_of
 from releases.states import ChangeRequestState
 
 
@@ -93,12 +93,13 @@ def change_requests(asked: QueryDict, caller: User, of: Project | None = None) -
     Raises:
         ValidationError: a filter holds what it cannot hold.
     """
-    parameters: dict[str, Any] = {**checked(_form()(asked)), **parameters_of(caller)}
+    parameters: dict[str, Any] = {**checked(_form()(asked)), **visibility_parameters(caller)}
     always = _in_states(parameters.pop("state", []))
     if of is not None:
         parameters["of"] = of.pk
     elif not parameters["sees_everything"]:
-        always.append(AMONG_VISIBLE_PROJECTS)
+        # For a list, it is faster to look up the visible projects first.
+        always.append(f"cr.project_id = ANY(ARRAY({visible_project_ids_sql()}))")
     return LISTING.fetch(always, parameters)
 
 

@@ -10,9 +10,9 @@ from django.db.models import DateTimeField
 from catalog.errors import NotFound
 from catalog.models import User
 from catalog.statement import rows_of
+from catalog.visibility import project_is_visible_sql, visibility_parameters
 from releases.clearance.turn import BLOCKER
 from releases.models import ChangeRequest
-from releases.seen import IN_VISIBLE_PROJECT, parameters_of
 
 _TIMES: Final = {
     "state_since": "cr.state_since",
@@ -51,7 +51,7 @@ SELECT cr.state, cr.blocking, cr.rules, cr.held_by,
     CASE WHEN cr.state IN ('queued', 'deploying') THEN cr.check_again_at END,
     CASE WHEN cr.state = 'queued' THEN {BLOCKER} END
 FROM releases_changerequest cr
-WHERE cr.number = %(number)s AND {IN_VISIBLE_PROJECT}
+WHERE cr.number = %(number)s AND {project_is_visible_sql("cr.project_id")}
 """  # noqa: S608 -- composed of constants
 
 
@@ -90,7 +90,7 @@ def standing_of(number: int, *, caller: User) -> Standing:
 def _document(asked: tuple[str, ...]) -> str:
     """Return the statement that shows, among the rest, what the requester filled in."""
     return _DOCUMENT.format(
-        visible=IN_VISIBLE_PROJECT,
+        visible=project_is_visible_sql("cr.project_id"),
         blocker=BLOCKER,
         asked=", ".join(f"'{name}', {_column(name)}" for name in asked),
         **{name: _IN_UTC.format(column) for name, column in _TIMES.items()},
@@ -104,7 +104,7 @@ def _column(name: str) -> str:
 
 
 def _row(statement: str, number: int, caller: User) -> tuple[Any, ...]:
-    rows = rows_of(statement, parameters_of(caller) | {"number": number})
+    rows = rows_of(statement, visibility_parameters(caller) | {"number": number})
     if not rows:
         raise NotFound(f"There is no change request CR-{number} that you may see.")
     return rows[0]

@@ -12,10 +12,10 @@ from django.utils import timezone
 
 from catalog.models import Project, User
 from catalog.statement import rows_of
+from catalog.visibility import project_is_visible_sql, visibility_parameters
 from releases.calendar.recurrence import Span, series
 from releases.models import Lock, Period
 from releases.rows import address_of
-from releases.seen import IN_VISIBLE_PROJECT, parameters_of
 from releases.states import GRANTED, OPEN, ChangeRequestState
 
 MOST_TIMES_OF_A_PERIOD: Final = 400
@@ -48,7 +48,7 @@ WITH dated AS (
     JOIN releases_changerequest cr ON cr.number = dated.number
     JOIN catalog_project p ON p.id = cr.project_id
     JOIN catalog_environment e ON e.id = cr.environment_id
-    WHERE {IN_VISIBLE_PROJECT}
+    WHERE {project_is_visible_sql("cr.project_id")}
         AND (%(tier)s = '' OR e.tier = %(tier)s)
         AND (%(projects)s::bigint[] IS NULL OR cr.project_id = ANY(%(projects)s))
 ), counted AS (
@@ -201,7 +201,7 @@ def _changes(
     most: int,
 ) -> list[Change]:  # fmt: skip
     about: dict[str, Any] = {
-        **parameters_of(reader),
+        **visibility_parameters(reader),
         "since": since,
         "until": until,
         "projects": projects,

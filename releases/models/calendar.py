@@ -10,7 +10,7 @@ from django.db import models
 from django.utils import timezone
 
 from catalog.models import Environment, Project, Tier
-from catalog.models.project import visible_project_ids
+from catalog.visibility import sees_all_projects
 from catalog.zones import LONGEST_NAME, check_zone
 from releases.calendar.in_words import rule_in_words
 from releases.models.change_request import ChangeRequest
@@ -38,9 +38,9 @@ class PeriodQuerySet(models.QuerySet["Period"]):
 
     def visible_to(self, user: "User") -> "PeriodQuerySet":
         """Return those that concern a project which this account may see."""
-        if user.is_superuser and user.is_active:
+        if sees_all_projects(user):
             return self
-        seen = list(visible_project_ids(user).values_list("content_object_id", flat=True))
+        seen = list(Project.objects.visible_to(user).values_list("pk", flat=True))
         return self.filter(models.Q(project_ids=[]) | models.Q(project_ids__overlap=seen))
 
     def as_seen_by(self, user: "User") -> "PeriodQuerySet":

@@ -85,3 +85,17 @@ def test_a_project_and_what_is_held_there_are_read_together(people):
             found = project_with_permissions(project.slug, caller=user)
             visible = Project.objects.visible_to(user).filter(pk=project.pk).exists()
             assert found == ((project, permissions_in(project, user)) if visible else None)
+
+
+def test_visible_projects_are_those_with_a_live_view_permission(people):
+    for user in (user for user in people if not user.is_superuser):
+        grants = Grant.objects.held_by(user, "view_project")
+        expected = {grant.content_object for grant in grants}
+        assert set(Project.objects.visible_to(user)) == expected, user
+
+
+def test_deactivated_user_sees_no_project_with_a_stale_user_object(people):
+    stale = next(user for user in people if user.username == "ines")
+    stale.is_active = True
+    assert not Project.objects.visible_to(stale).exists()
+    assert visible_project("payments", caller=stale) is None

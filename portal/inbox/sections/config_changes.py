@@ -4,9 +4,9 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from catalog.models import ConfigChange, User
+from catalog.visibility import project_is_visible_sql
 from portal.inbox.section import Section
 from releases.rows import Listed
-from releases.seen import IN_VISIBLE_PROJECT
 
 
 class ConfigChanges(Section):
@@ -26,7 +26,7 @@ class ConfigChanges(Section):
     @property
     def visible(self) -> str:
         """Include organization-wide changes, which have no project."""
-        return f"FROM {self.source} WHERE cr.project_id IS NULL OR {IN_VISIBLE_PROJECT}"
+        return f"FROM {self.source} WHERE cr.project_id IS NULL OR {project_is_visible_sql('cr.project_id')}"
 
     def rows(self, chosen: Sequence[int]) -> list[Any]:
         """Load the changes."""
