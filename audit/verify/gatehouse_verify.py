@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# Generated from audit/verify/src/ by `python -m devkit.build_programs`. Do not edit.
 """Verify what a Gatehouse portal gave away, without the portal, its database, or a network.
 
     gatehouse_verify.py PACK.zip             an evidence pack, or the folder it was unpacked into
@@ -50,57 +51,8 @@ from multiprocessing import get_context
 from pathlib import Path
 from typing import IO, Any
 
-try:
-    from cryptography.exceptions import InvalidSignature
-    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
-    from cryptography.hazmat.primitives.serialization import load_pem_public_key
-except ImportError:  # said in a finding: nothing signed can be checked then
-    Ed25519PublicKey = None  # type: ignore[assignment, misc]  # stands for what is not installed
-
-VERIFIED, WRONG, NOT_CHECKED = 0, 1, 2
-
-SMALL = 16 * 1024 * 1024
-"""Bytes. What is read at once is never larger."""
-
-MOST_FILES = 5_000_000
-MOST_BYTES = 64 * 1024**3
-MOST_INFLATED = 250
-"""A pack is text: it does not shrink to less than a 250th. What does is a bomb."""
-
-SAID_PER_CHECK = 10
-NAMESPACE = "gatehouse-pack"
-
-RULES_MET, RULES_NOT_MET, BEGAN = (
-    "releases.all_rules_met",
-    "releases.checking",
-    "deployments.started",
-)
-EMERGENCY, REVIEWED = "emergency", "releases.reviewed"
-RULES = {
-    "approval before deployment": "Every deployment carried out a change request whose approval rules were "
-    "all met",
-    "separation of duties": "Nobody signed a change that they asked for, or a release that they sealed",
-    "emergency changes": "Emergency changes were reviewed afterwards",
-}
-"""What must hold of every change, as the portal's own controls say it (assurance/rules)."""
-
-LARGEST_INTEGER = 2**53 - 1
-HASH = 32
-WIDTH = 256
-EMPTY_ROOT = hashlib.sha256(b"").digest()
-
-_NAME = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._-]{0,199}(?:/[A-Za-z0-9_][A-Za-z0-9._-]{0,199}){0,12}")
-_MANIFEST_LINE = re.compile(r"([0-9a-f]{64})  (\S+)")
-_NUMBER = re.compile(r"0|[1-9][0-9]{0,18}")
-_LINE_END = re.compile(rb',"index":(0|[1-9][0-9]{0,18}),"leaf_hash":"([0-9a-f]{64})"\}')
-_TAIL = re.compile(
-    rb'"id":"([0-9a-f-]{36})","s":"((?:[^"\\]|\\.){1,2000})","seq":([1-9][0-9]{0,18}),"v":1\}'
-)
-_OF_THE_LOG, _REFUSALS = b"audit-log/1", b'"type":"audit.refusals_settled"'
-_HEAD = re.compile(
-    rb'\{"at":"[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}\.[0-9]{6}Z","body":\{'
-)
-_GUARDED = re.compile("'+(?:[ \u00a0\t\r\n]*[=+\\-@\uff1d\uff0b\uff0d\uff20]|[\t\r\n])")
+# ── errors.py ─────────────────────────────────────────────────────────────────────────────────────
+# Exceptions for failed checks and for checks that could not run.
 
 
 class Refused(Exception):
@@ -111,83 +63,118 @@ class Absent(Exception):
     """Something that a check needs is not there: the check could not be made."""
 
 
-# ── what was found ───────────────────────────────────────────────────────────────────────────────
+# ── crypto.py ─────────────────────────────────────────────────────────────────────────────────────
+# The optional ``cryptography`` dependency.
+
+try:
+    from cryptography.exceptions import InvalidSignature
+    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
+    from cryptography.hazmat.primitives.serialization import load_pem_public_key
+except ImportError:  # said in a finding: nothing signed can be checked then
+    Ed25519PublicKey = InvalidSignature = load_pem_public_key = None  # type: ignore[assignment, misc]
 
 
-@dataclass
-class Report:
-    """Sentences about what was checked (ok), what is wrong, what was not checked, and limits."""
+# ── merkle.py ─────────────────────────────────────────────────────────────────────────────────────
+# Merkle tree hashes and proofs (RFC 6962), and the tile layout (C2SP tlog-tiles).
 
-    findings: list[tuple[str, str, str]] = field(default_factory=list)
-    _said: Counter[str] = field(default_factory=Counter)
-
-    def ok(self, check: str, sentence: str) -> None:
-        """Say what was checked and held."""
-        self.findings.append(("ok", check, sentence))
-
-    def wrong(self, check: str, sentence: str) -> None:
-        """Say what is wrong; the eleventh of a kind is only counted."""
-        self._said[check] += 1
-        if self._said[check] <= SAID_PER_CHECK:
-            self.findings.append(("wrong", check, sentence))
-
-    def unchecked(self, check: str, sentence: str) -> None:
-        """Say what could not be checked, and why."""
-        self.findings.append(("unchecked", check, sentence))
-
-    def limit(self, check: str, sentence: str) -> None:
-        """Say what even a perfect result does not show."""
-        self.findings.append(("limit", check, sentence))
-
-    def is_wrong(self, check: str) -> bool:
-        """Return whether anything was wrong there."""
-        return self._said[check] > 0
-
-    def all_findings(self) -> list[tuple[str, str, str]]:
-        """Return the findings, with a count where not all were said."""
-        more = [
-            ("wrong", check, f"… and {number - SAID_PER_CHECK} more of this kind.")
-            for check, number in self._said.items()
-            if number > SAID_PER_CHECK
-        ]
-        return self.findings + more
-
-    def status(self, *, strict: bool) -> int:
-        """Return the exit status."""
-        kinds = {kind for kind, _, _ in self.findings}
-        if "wrong" in kinds:
-            return WRONG
-        if "unchecked" in kinds or not kinds or (strict and "limit" in kinds):
-            return NOT_CHECKED
-        return VERIFIED
+HASH = 32
+WIDTH = 256
+EMPTY_ROOT = hashlib.sha256(b"").digest()
 
 
-class Check:
-    """Turns what a check raises into findings: nothing hostile ends the whole run."""
+def leaf_hash(entry: bytes) -> bytes:
+    """Return ``SHA-256(0x00 || entry)``."""
+    return hashlib.sha256(b"\x00" + entry).digest()
 
-    def __init__(self, report: Report, name: str) -> None:
-        self._report, self._name = report, name
 
-    def __enter__(self) -> None:
-        """Begin the check."""
+def node_hash(left: bytes, right: bytes) -> bytes:
+    """Return ``SHA-256(0x01 || left || right)``."""
+    return hashlib.sha256(b"\x01" + left + right).digest()
 
-    def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> bool:
-        """Say what stopped it."""
-        if isinstance(error, Absent):
-            self._report.unchecked(self._name, str(error))
-        elif isinstance(error, Refused):
-            self._report.wrong(self._name, str(error))
-        elif isinstance(error, (OSError, MemoryError)):
-            self._report.unchecked(self._name, f"It could not be read: {error!r}.")
-        elif isinstance(error, Exception):
-            # Whatever a reader of formats raises, and a document of another shape than was expected.
-            self._report.wrong(self._name, f"It is not in its format: {error!r:.200}.")
+
+def root_of_inclusion(index: int, size: int, leaf: bytes, path: Sequence[bytes]) -> bytes:
+    """Return the root to which an inclusion proof leads (RFC 9162, section 2.1.3.2)."""
+    if not 0 <= index < size:
+        raise Refused(f"A tree of size {size} has no leaf {index}.")
+    if any(len(each) != HASH for each in path):
+        raise Refused(f"A hash of the proof has not {HASH} bytes.")
+    here, last, node = index, size - 1, leaf
+    for sibling in path:
+        if last == 0:
+            raise Refused("The proof is longer than the tree is high.")
+        if here & 1 or here == last:
+            node = node_hash(sibling, node)
+            while here and not here & 1:
+                here, last = here >> 1, last >> 1
         else:
-            return False
-        return True
+            node = node_hash(node, sibling)
+        here, last = here >> 1, last >> 1
+    if last != 0:
+        raise Refused("The proof ends below the root.")
+    return node
 
 
-# ── bytes and numbers ────────────────────────────────────────────────────────────────────────────
+def root_of_perfect(data: bytes) -> bytes:
+    """Return the root over 256 hashes."""
+    sha256 = hashlib.sha256
+    nodes = [
+        sha256(b"\x01" + data[at : at + 2 * HASH]).digest() for at in range(0, len(data), 2 * HASH)
+    ]
+    while len(nodes) > 1:
+        pairs = iter(nodes)
+        nodes = [sha256(b"\x01" + left + right).digest() for left, right in zip(pairs, pairs)]
+    return nodes[0]
+
+
+def frontier_of(hashes: Iterable[bytes]) -> list[bytes]:
+    """Return the roots of the maximal perfect subtrees over up to 255 hashes, left to right."""
+    stack: list[bytes] = []
+    for size, node in enumerate(hashes):
+        bits = size
+        while bits & 1:
+            node = node_hash(stack.pop(), node)  # noqa: PLW2901 -- it climbs
+            bits >>= 1
+        stack.append(node)
+    return stack
+
+
+def fold(nodes: Sequence[bytes]) -> bytes:
+    """Return the root over perfect subtrees of falling size."""
+    if not nodes:
+        return EMPTY_ROOT
+    root = nodes[-1]
+    for left in reversed(nodes[:-1]):
+        root = node_hash(left, root)
+    return root
+
+
+def tile_path(level: int | str, index: int, width: int = WIDTH) -> str:
+    """Return a tile's path below the log's prefix."""
+    groups = [f"{index % 1000:03d}"]
+    rest = index // 1000
+    while rest:
+        groups.insert(0, f"x{rest % 1000:03d}")
+        rest //= 1000
+    return f"tile/{level}/{'/'.join(groups)}" + ("" if width == WIDTH else f".p/{width}")
+
+
+def entries_of(bundle: bytes) -> list[bytes]:
+    """Return the entries of a bundle."""
+    entries, at, end = [], 0, len(bundle)
+    while at + 2 <= end:
+        stop = at + 2 + (bundle[at] << 8 | bundle[at + 1])
+        entries.append(bundle[at + 2 : stop])
+        at = stop
+    if at != end:
+        raise Refused("A bundle of entries is cut short.")
+    return entries
+
+
+# ── parsing.py ────────────────────────────────────────────────────────────────────────────────────
+# Strict parsers for base64, numbers and JSON.
+
+LARGEST_INTEGER = 2**53 - 1
+_NUMBER = re.compile(r"0|[1-9][0-9]{0,18}")
 
 
 def of_base64(text: str) -> bytes:
@@ -234,7 +221,8 @@ def json_of(raw: bytes) -> Any:
         raise Refused(f"It is not JSON: {error!r:.120}.") from error
 
 
-# ── signed notes, checkpoints, policies ──────────────────────────────────────────────────────────
+# ── notes.py ──────────────────────────────────────────────────────────────────────────────────────
+# Verifier keys, signed notes and checkpoints (C2SP signed-note, tlog-checkpoint).
 
 ED25519, COSIGNATURE, ML_DSA_COSIGNATURE = 0x01, 0x04, 0x06
 _KEY_SIZE = {ED25519: 32, COSIGNATURE: 32, ML_DSA_COSIGNATURE: 1312}
@@ -391,208 +379,148 @@ class Checkpoint:
         return found
 
 
+# ── report.py ─────────────────────────────────────────────────────────────────────────────────────
+# Verification findings and the exit status.
+
+VERIFIED, WRONG, NOT_CHECKED = 0, 1, 2
+
+SAID_PER_CHECK = 10
+
+
 @dataclass
-class Policy:
-    """A tlog-policy: the keys of logs and witnesses, and who must have cosigned."""
+class Report:
+    """Sentences about what was checked (ok), what is wrong, what was not checked, and limits."""
 
-    logs: list[Key] = field(default_factory=list)
-    witnesses: dict[str, Key] = field(default_factory=dict)
-    groups: dict[str, tuple[int, tuple[str, ...]]] = field(default_factory=dict)
-    quorum: str = ""
+    findings: list[tuple[str, str, str]] = field(default_factory=list)
+    _said: Counter[str] = field(default_factory=Counter)
 
-    @classmethod
-    def of(cls, raw: bytes) -> Policy:
-        """Read one."""
-        found = cls()
-        for number, line in enumerate(raw.decode("utf-8", "surrogateescape").split("\n"), 1):
-            words = line.split()
-            if not words or words[0].startswith("#"):
-                continue
-            try:
-                found._take(*words)
-            except (KeyError, TypeError, ValueError) as error:
-                raise Refused(f"Line {number} of the policy is none: {line!r:.60}.") from error
-        if not found.quorum:
-            raise Refused("The policy names no quorum.")
-        return found
+    def ok(self, check: str, sentence: str) -> None:
+        """Say what was checked and held."""
+        self.findings.append(("ok", check, sentence))
 
-    def _take(self, verb: str, *rest: str) -> None:
-        if verb == "log" and rest:
-            self.logs.append(self._another(Key.of(rest[0]), self.logs))
-        elif verb == "witness" and len(rest) > 1:
-            self._new(rest[0])
-            self.witnesses[rest[0]] = self._another(Key.of(rest[1]), self.witnesses.values())
-        elif verb == "group" and len(rest) > 2:
-            self._new(rest[0])
-            self._group(rest[0], rest[1], rest[2:])
-        elif verb == "quorum" and len(rest) == 1 and not self.quorum:
-            if rest[0] != "none" and not self._known(rest[0]):
-                raise ValueError(rest[0])
-            self.quorum = rest[0]
+    def wrong(self, check: str, sentence: str) -> None:
+        """Say what is wrong; the eleventh of a kind is only counted."""
+        self._said[check] += 1
+        if self._said[check] <= SAID_PER_CHECK:
+            self.findings.append(("wrong", check, sentence))
+
+    def unchecked(self, check: str, sentence: str) -> None:
+        """Say what could not be checked, and why."""
+        self.findings.append(("unchecked", check, sentence))
+
+    def limit(self, check: str, sentence: str) -> None:
+        """Say what even a perfect result does not show."""
+        self.findings.append(("limit", check, sentence))
+
+    def is_wrong(self, check: str) -> bool:
+        """Return whether anything was wrong there."""
+        return self._said[check] > 0
+
+    def all_findings(self) -> list[tuple[str, str, str]]:
+        """Return the findings, with a count where not all were said."""
+        more = [
+            ("wrong", check, f"… and {number - SAID_PER_CHECK} more of this kind.")
+            for check, number in self._said.items()
+            if number > SAID_PER_CHECK
+        ]
+        return self.findings + more
+
+    def status(self, *, strict: bool) -> int:
+        """Return the exit status."""
+        kinds = {kind for kind, _, _ in self.findings}
+        if "wrong" in kinds:
+            return WRONG
+        if "unchecked" in kinds or not kinds or (strict and "limit" in kinds):
+            return NOT_CHECKED
+        return VERIFIED
+
+
+class Check:
+    """Turns what a check raises into findings: nothing hostile ends the whole run."""
+
+    def __init__(self, report: Report, name: str) -> None:
+        self._report, self._name = report, name
+
+    def __enter__(self) -> None:
+        """Begin the check."""
+
+    def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> bool:
+        """Say what stopped it."""
+        if isinstance(error, Absent):
+            self._report.unchecked(self._name, str(error))
+        elif isinstance(error, Refused):
+            self._report.wrong(self._name, str(error))
+        elif isinstance(error, (OSError, MemoryError)):
+            self._report.unchecked(self._name, f"It could not be read: {error!r}.")
+        elif isinstance(error, Exception):
+            # Whatever a reader of formats raises, and a document of another shape than was expected.
+            self._report.wrong(self._name, f"It is not in its format: {error!r:.200}.")
         else:
-            raise ValueError(verb)
-
-    def _group(self, name: str, said: str, members: tuple[str, ...]) -> None:
-        needed = {"any": 1, "all": len(members)}.get(said) or number_of(said)
-        taken = [member for _, others in self.groups.values() for member in others]
-        if not 1 <= needed <= len(members) or not all(map(self._known, members)):
-            raise ValueError(name)
-        if len({*taken, *members}) != len(taken) + len(members):
-            raise Refused(f"A member of the policy's group {name:.80} counts twice.")
-        self.groups[name] = (needed, members)
-
-    @staticmethod
-    def _another(key: Key, others: Iterable[Key]) -> Key:
-        """Return the key; one key under two names would count as two."""
-        if any(key.public == other.public for other in others):
-            raise Refused(f"The policy lists the key of {key.name:.80} twice.")
-        return key
-
-    def _known(self, name: str) -> bool:
-        return name in self.witnesses or name in self.groups
-
-    def _new(self, name: str) -> None:
-        if name == "none" or self._known(name):
-            raise ValueError(name)
-
-    def is_met_by(self, keys: Iterable[Key], name: str = "") -> bool:
-        """Return whether cosignatures by these keys make up the quorum."""
-        have, name = list(keys), name or self.quorum
-        if name == "none":
-            return True
-        if name in self.witnesses:
-            return self.witnesses[name] in have
-        # A group is defined from names above it, so that this ends.
-        needed, members = self.groups[name]
-        return sum(self.is_met_by(have, member) for member in members) >= needed
+            return False
+        return True
 
 
-# ── the tree ─────────────────────────────────────────────────────────────────────────────────────
+# ── entries.py ────────────────────────────────────────────────────────────────────────────────────
+# Parsing audit log entries and checking their canonical form.
+
+_TAIL = re.compile(
+    rb'"id":"([0-9a-f-]{36})","s":"((?:[^"\\]|\\.){1,2000})","seq":([1-9][0-9]{0,18}),"v":1\}'
+)
+_HEAD = re.compile(
+    rb'\{"at":"[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}\.[0-9]{6}Z","body":\{'
+)
+_MEMBERS = {"at", "body", "db", "id", "s", "seq", "v"}
+_ENTRIES = json.JSONDecoder(
+    parse_float=_refuse_float, parse_int=_exact_int, parse_constant=_refuse_float
+)
+_CANONICAL = json.JSONEncoder(sort_keys=True, separators=(",", ":"), ensure_ascii=False)
 
 
-def leaf_hash(entry: bytes) -> bytes:
-    """Return ``SHA-256(0x00 || entry)``."""
-    return hashlib.sha256(b"\x00" + entry).digest()
+def entry_of(raw: bytes) -> dict[str, Any]:
+    """Return an entry. Its canonical form is checked: then its bytes say one thing only."""
+    try:
+        entry = _ENTRIES.decode(raw.decode())
+        form = _CANONICAL.encode(entry)
+    except (ValueError, RecursionError) as error:
+        raise Refused(f"An entry is not JSON: {error!r:.120}.") from error
+    if not isinstance(entry, dict) or entry.keys() != _MEMBERS or entry["v"] != 1:
+        raise Refused("An entry has not the members that an entry has.")
+    if form.encode("utf-8", "surrogatepass") != raw:
+        raise Refused(f"The entry {entry['id']!r:.40} is not in its canonical form (RFC 8785).")
+    if not isinstance(entry["body"], dict) or not isinstance(entry["seq"], int):
+        raise Refused(f"The entry {entry['id']!r:.40} has no body.")
+    return entry
 
 
-def node_hash(left: bytes, right: bytes) -> bytes:
-    """Return ``SHA-256(0x01 || left || right)``."""
-    return hashlib.sha256(b"\x01" + left + right).digest()
+def _require_form(number: int, entry: bytes) -> None:
+    try:
+        entry_of(entry)
+    except Refused as error:
+        raise Refused(f"Entry {number}: {error}") from None
 
 
-def root_of_inclusion(index: int, size: int, leaf: bytes, path: Sequence[bytes]) -> bytes:
-    """Return the root to which an inclusion proof leads (RFC 9162, section 2.1.3.2)."""
-    if not 0 <= index < size:
-        raise Refused(f"A tree of size {size} has no leaf {index}.")
-    if any(len(each) != HASH for each in path):
-        raise Refused(f"A hash of the proof has not {HASH} bytes.")
-    here, last, node = index, size - 1, leaf
-    for sibling in path:
-        if last == 0:
-            raise Refused("The proof is longer than the tree is high.")
-        if here & 1 or here == last:
-            node = node_hash(sibling, node)
-            while here and not here & 1:
-                here, last = here >> 1, last >> 1
-        else:
-            node = node_hash(node, sibling)
-        here, last = here >> 1, last >> 1
-    if last != 0:
-        raise Refused("The proof ends below the root.")
-    return node
+def _tail_of(entry: bytes) -> re.Match[bytes] | None:
+    """Return what stands at an entry's end. Quotes inside strings are escaped, so its last id is its own."""
+    begins = entry.rfind(b'"id":"')
+    return None if begins < 0 else _TAIL.fullmatch(entry, begins)
 
 
-def require_continued(before: Checkpoint, now: Checkpoint, path: Sequence[bytes]) -> None:
-    """Check that a tree continues an earlier one (RFC 9162, section 2.1.4.2)."""
-    if before.size == now.size and before.root == now.root and not path:
-        return
-    if not path or not 0 < before.size < now.size or any(len(each) != HASH for each in path):
-        raise Refused(f"It leads from no tree of {before.size} entries to one of {now.size}.")
-    # A perfect earlier tree is its own first node, and the proof leaves it out.
-    first, *rest = path if before.size & (before.size - 1) else [before.root, *path]
-    here, last = before.size - 1, now.size - 1
-    while here & 1:
-        here, last = here >> 1, last >> 1
-    if _roots_of_consistency(here, last, first, rest) != (before.root, now.root):
-        raise Refused("It leads to other roots.")
+# ── limits.py ─────────────────────────────────────────────────────────────────────────────────────
+# Limits on the size and the file names of untrusted input.
+
+SMALL = 16 * 1024 * 1024
+"""Bytes. What is read at once is never larger."""
+
+MOST_FILES = 5_000_000
+MOST_BYTES = 64 * 1024**3
+MOST_INFLATED = 250
+"""A pack is text: it does not shrink to less than a 250th. What does is a bomb."""
+
+_NAME = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._-]{0,199}(?:/[A-Za-z0-9_][A-Za-z0-9._-]{0,199}){0,12}")
 
 
-def _roots_of_consistency(
-    here: int, last: int, first: bytes, rest: Sequence[bytes]
-) -> tuple[bytes, bytes]:
-    earlier = later = first
-    for sibling in rest:
-        if last == 0:
-            raise Refused("It is longer than the tree is high.")
-        if here & 1 or here == last:
-            earlier, later = node_hash(sibling, earlier), node_hash(sibling, later)
-            while here and not here & 1:
-                here, last = here >> 1, last >> 1
-        else:
-            later = node_hash(later, sibling)
-        here, last = here >> 1, last >> 1
-    if last != 0:
-        raise Refused("It ends below the root.")
-    return earlier, later
-
-
-def root_of_perfect(data: bytes) -> bytes:
-    """Return the root over 256 hashes."""
-    sha256 = hashlib.sha256
-    nodes = [
-        sha256(b"\x01" + data[at : at + 2 * HASH]).digest() for at in range(0, len(data), 2 * HASH)
-    ]
-    while len(nodes) > 1:
-        pairs = iter(nodes)
-        nodes = [sha256(b"\x01" + left + right).digest() for left, right in zip(pairs, pairs)]
-    return nodes[0]
-
-
-def frontier_of(hashes: Iterable[bytes]) -> list[bytes]:
-    """Return the roots of the maximal perfect subtrees over up to 255 hashes, left to right."""
-    stack: list[bytes] = []
-    for size, node in enumerate(hashes):
-        bits = size
-        while bits & 1:
-            node = node_hash(stack.pop(), node)  # noqa: PLW2901 -- it climbs
-            bits >>= 1
-        stack.append(node)
-    return stack
-
-
-def fold(nodes: Sequence[bytes]) -> bytes:
-    """Return the root over perfect subtrees of falling size."""
-    if not nodes:
-        return EMPTY_ROOT
-    root = nodes[-1]
-    for left in reversed(nodes[:-1]):
-        root = node_hash(left, root)
-    return root
-
-
-def tile_path(level: int | str, index: int, width: int = WIDTH) -> str:
-    """Return a tile's path below the log's prefix."""
-    groups = [f"{index % 1000:03d}"]
-    rest = index // 1000
-    while rest:
-        groups.insert(0, f"x{rest % 1000:03d}")
-        rest //= 1000
-    return f"tile/{level}/{'/'.join(groups)}" + ("" if width == WIDTH else f".p/{width}")
-
-
-def entries_of(bundle: bytes) -> list[bytes]:
-    """Return the entries of a bundle."""
-    entries, at, end = [], 0, len(bundle)
-    while at + 2 <= end:
-        stop = at + 2 + (bundle[at] << 8 | bundle[at + 1])
-        entries.append(bundle[at + 2 : stop])
-        at = stop
-    if at != end:
-        raise Refused("A bundle of entries is cut short.")
-    return entries
-
-
-# ── where files come from: a folder or a ZIP, neither of them trusted ────────────────────────────
+# ── sources.py ────────────────────────────────────────────────────────────────────────────────────
+# Reading files from an untrusted folder or ZIP archive.
 
 
 class Folder:
@@ -780,43 +708,26 @@ def read(source: Source, name: str, limit: int = SMALL) -> bytes:
     return data
 
 
-class Workers:
-    """Several processes where that helps, one where it does not."""
-
-    def __init__(self, jobs: int) -> None:
-        self._jobs = jobs
-        self._pool: Any = None
-        self._ended = False
-
-    def map(self, function: Callable[[Any], Any], tasks: Iterable[Any]) -> Iterator[Any]:
-        """Yield the results in the order of the tasks; a few tasks are taken ahead, never all."""
-        if self._jobs > 1 and self._pool is None:
-            with suppress(OSError, ImportError, ValueError):
-                self._pool = get_context().Pool(self._jobs)
-        if self._pool is None:
-            yield from map(function, tasks)
-            return
-        ahead = threading.Semaphore(4 * self._jobs)
-        for result in self._pool.imap(function, self._held_back(tasks, ahead)):
-            ahead.release()
-            yield result
-
-    def _held_back(self, tasks: Iterable[Any], ahead: threading.Semaphore) -> Iterator[Any]:
-        for task in tasks:
-            while not ahead.acquire(timeout=0.1):
-                if self._ended:
-                    return
-            yield task
-
-    def close(self) -> None:
-        """End the processes."""
-        self._ended = True
-        if self._pool is not None:
-            self._pool.terminate()
-            self._pool.join()
+def hashes_of(path: str, names: list[str]) -> list[tuple[str, str]]:
+    """Return the SHA-256 of files; a file that cannot be read has a sentence instead."""
+    source = source_at(path)
+    found = []
+    for name in names:
+        digest = hashlib.sha256()
+        try:
+            with closing(source.open(name)) as stream:
+                for chunk in iter(partial(stream.read, 1 << 20), b""):
+                    digest.update(chunk)
+            found.append((name, digest.hexdigest()))
+        except (Refused, Absent, OSError) as error:
+            found.append((name, f"it cannot be read ({error})"))
+    return found
 
 
-# ── the tree from its tiles ──────────────────────────────────────────────────────────────────────
+# ── tiles.py ──────────────────────────────────────────────────────────────────────────────────────
+# Reading tiles and checking them against their entries.
+
+_OF_THE_LOG, _REFUSALS = b"audit-log/1", b'"type":"audit.refusals_settled"'
 
 
 @dataclass(frozen=True)
@@ -974,19 +885,6 @@ def _follow_streams(first: int, entries: list[bytes], part: Part, wanted: Wanted
             _collect_change(part, wanted.period, number, entry, found)
 
 
-def _require_form(number: int, entry: bytes) -> None:
-    try:
-        entry_of(entry)
-    except Refused as error:
-        raise Refused(f"Entry {number}: {error}") from None
-
-
-def _tail_of(entry: bytes) -> re.Match[bytes] | None:
-    """Return what stands at an entry's end. Quotes inside strings are escaped, so its last id is its own."""
-    begins = entry.rfind(b'"id":"')
-    return None if begins < 0 else _TAIL.fullmatch(entry, begins)
-
-
 def _collect_change(
     part: Part, period: tuple[bytes, bytes], number: int, entry: bytes, tail: re.Match[bytes]
 ) -> None:
@@ -1015,6 +913,50 @@ def _refused_in(entry: bytes) -> list[tuple[bytes, int]]:
         and isinstance(each[0], str)
         and type(each[1]) is int
     ]
+
+
+# ── workers.py ────────────────────────────────────────────────────────────────────────────────────
+# A process pool with bounded read-ahead.
+
+
+class Workers:
+    """Several processes where that helps, one where it does not."""
+
+    def __init__(self, jobs: int) -> None:
+        self._jobs = jobs
+        self._pool: Any = None
+        self._ended = False
+
+    def map(self, function: Callable[[Any], Any], tasks: Iterable[Any]) -> Iterator[Any]:
+        """Yield the results in the order of the tasks; a few tasks are taken ahead, never all."""
+        if self._jobs > 1 and self._pool is None:
+            with suppress(OSError, ImportError, ValueError):
+                self._pool = get_context().Pool(self._jobs)
+        if self._pool is None:
+            yield from map(function, tasks)
+            return
+        ahead = threading.Semaphore(4 * self._jobs)
+        for result in self._pool.imap(function, self._held_back(tasks, ahead)):
+            ahead.release()
+            yield result
+
+    def _held_back(self, tasks: Iterable[Any], ahead: threading.Semaphore) -> Iterator[Any]:
+        for task in tasks:
+            while not ahead.acquire(timeout=0.1):
+                if self._ended:
+                    return
+            yield task
+
+    def close(self) -> None:
+        """End the processes."""
+        self._ended = True
+        if self._pool is not None:
+            self._pool.terminate()
+            self._pool.join()
+
+
+# ── tree.py ───────────────────────────────────────────────────────────────────────────────────────
+# Rebuilding the Merkle tree from its tiles.
 
 
 @dataclass
@@ -1140,7 +1082,88 @@ def _edge(tiles: Tiles, level: int) -> list[bytes]:
     return frontier_of(data[at : at + HASH] for at in range(0, len(data), HASH))
 
 
-# ── checkpoints ──────────────────────────────────────────────────────────────────────────────────
+# ── witness_policy.py ─────────────────────────────────────────────────────────────────────────────
+# Witness policies (C2SP tlog-policy).
+
+
+@dataclass
+class Policy:
+    """A tlog-policy: the keys of logs and witnesses, and who must have cosigned."""
+
+    logs: list[Key] = field(default_factory=list)
+    witnesses: dict[str, Key] = field(default_factory=dict)
+    groups: dict[str, tuple[int, tuple[str, ...]]] = field(default_factory=dict)
+    quorum: str = ""
+
+    @classmethod
+    def of(cls, raw: bytes) -> Policy:
+        """Read one."""
+        found = cls()
+        for number, line in enumerate(raw.decode("utf-8", "surrogateescape").split("\n"), 1):
+            words = line.split()
+            if not words or words[0].startswith("#"):
+                continue
+            try:
+                found._take(*words)
+            except (KeyError, TypeError, ValueError) as error:
+                raise Refused(f"Line {number} of the policy is none: {line!r:.60}.") from error
+        if not found.quorum:
+            raise Refused("The policy names no quorum.")
+        return found
+
+    def _take(self, verb: str, *rest: str) -> None:
+        if verb == "log" and rest:
+            self.logs.append(self._another(Key.of(rest[0]), self.logs))
+        elif verb == "witness" and len(rest) > 1:
+            self._new(rest[0])
+            self.witnesses[rest[0]] = self._another(Key.of(rest[1]), self.witnesses.values())
+        elif verb == "group" and len(rest) > 2:
+            self._new(rest[0])
+            self._group(rest[0], rest[1], rest[2:])
+        elif verb == "quorum" and len(rest) == 1 and not self.quorum:
+            if rest[0] != "none" and not self._known(rest[0]):
+                raise ValueError(rest[0])
+            self.quorum = rest[0]
+        else:
+            raise ValueError(verb)
+
+    def _group(self, name: str, said: str, members: tuple[str, ...]) -> None:
+        needed = {"any": 1, "all": len(members)}.get(said) or number_of(said)
+        taken = [member for _, others in self.groups.values() for member in others]
+        if not 1 <= needed <= len(members) or not all(map(self._known, members)):
+            raise ValueError(name)
+        if len({*taken, *members}) != len(taken) + len(members):
+            raise Refused(f"A member of the policy's group {name:.80} counts twice.")
+        self.groups[name] = (needed, members)
+
+    @staticmethod
+    def _another(key: Key, others: Iterable[Key]) -> Key:
+        """Return the key; one key under two names would count as two."""
+        if any(key.public == other.public for other in others):
+            raise Refused(f"The policy lists the key of {key.name:.80} twice.")
+        return key
+
+    def _known(self, name: str) -> bool:
+        return name in self.witnesses or name in self.groups
+
+    def _new(self, name: str) -> None:
+        if name == "none" or self._known(name):
+            raise ValueError(name)
+
+    def is_met_by(self, keys: Iterable[Key], name: str = "") -> bool:
+        """Return whether cosignatures by these keys make up the quorum."""
+        have, name = list(keys), name or self.quorum
+        if name == "none":
+            return True
+        if name in self.witnesses:
+            return self.witnesses[name] in have
+        # A group is defined from names above it, so that this ends.
+        needed, members = self.groups[name]
+        return sum(self.is_met_by(have, member) for member in members) >= needed
+
+
+# ── checkpoints.py ────────────────────────────────────────────────────────────────────────────────
+# Checking checkpoint signatures, witnesses and consistency.
 
 
 @dataclass
@@ -1232,129 +1255,98 @@ def check_earlier(
     report.ok("earlier checkpoint", f"This log continues the one of {before.size} entries.")
 
 
-# ── time stamps ──────────────────────────────────────────────────────────────────────────────────
-
-_SIGNED_DATA, _TST_INFO = (
-    bytes.fromhex("2a864886f70d010702"),
-    bytes.fromhex("2a864886f70d0109100104"),
-)
-_HASHES = {
-    bytes.fromhex("608648016503040201"): "sha256",
-    bytes.fromhex("608648016503040202"): "sha384",
-    bytes.fromhex("608648016503040203"): "sha512",
-}
-_INTEGER, _OCTETS, _OID, _TIME, _SEQUENCE, _TAGGED = 0x02, 0x04, 0x06, 0x18, 0x30, 0xA0
-_GRANTED = (b"\x00", b"\x01")
+# ── log.py ────────────────────────────────────────────────────────────────────────────────────────
+# Verifying a published log directory or a single inclusion proof.
 
 
-@dataclass(frozen=True)
-class Stamp:
-    """What an RFC 3161 response says; whose signature it has is not looked at."""
-
-    time: str
-    hash: str
-    imprint: bytes
-
-    @classmethod
-    def of(cls, raw: bytes) -> Stamp:
-        """Read a TimeStampResp: the TSTInfo in the signed data of its token (RFC 3161, RFC 5652)."""
-        [response] = _der(raw, _SEQUENCE)
-        status, token = _der(response, _SEQUENCE, _SEQUENCE)
-        if _der(status, _INTEGER)[0] not in _GRANTED:
-            raise Refused("The authority granted no time stamp.")
-        kind, content = _der(token, _OID, _TAGGED)
-        [signed] = _der(content, _SEQUENCE)
-        encapsulated = _der(signed, _INTEGER, 0x31, _SEQUENCE)[2]
-        inner, content = _der(encapsulated, _OID, _TAGGED)
-        if (kind, inner) != (_SIGNED_DATA, _TST_INFO):
-            raise Refused("It is no time stamp.")
-        [info] = _der(_der(content, _OCTETS)[0], _SEQUENCE)
-        _, _, stamped, _, time = _der(info, _INTEGER, _OID, _SEQUENCE, _INTEGER, _TIME)
-        algorithm, imprint = _der(stamped, _SEQUENCE, _OCTETS)
-        named = _HASHES.get(_der(algorithm, _OID)[0])
-        if named is None:
-            raise Refused("The time stamp is over a hash that is not known here.")
-        return cls(_moment(time), named, imprint)
-
-
-def _der(data: bytes, *tags: int) -> list[bytes]:
-    """Return the contents of the first elements of DER, which must have these tags; more may follow."""
-    found, at = [], 0
-    for tag in tags:
-        if at + 2 > len(data) or data[at] != tag:
-            raise Refused("It is not in the form of a time stamp (DER).")
-        length, at = data[at + 1], at + 2
-        if length & 0x80:
-            size = length & 0x7F
-            if not 0 < size <= 4:
-                raise Refused("It is not in the form of a time stamp (DER).")
-            length, at = int.from_bytes(data[at : at + size], "big"), at + size
-        if at + length > len(data):
-            raise Refused("The time stamp is cut short.")
-        found.append(data[at : at + length])
-        at += length
-    return found
+def verify_log(report: Report, path: str, trust: Trust, workers: Workers) -> None:
+    """Check a published log: every entry, every tile, the signed root, and what came before."""
+    source = source_at(path)
+    keys = trust.log_keys or (trust.policy.logs if trust.policy else [])
+    pinned = bool(keys)
+    if not keys and source.has("log.vkey"):
+        keys = [Key.of(line) for line in read(source, "log.vkey").decode().split("\n") if line]
+    if not keys:
+        raise Absent("Give the log's key:  --log-key")
+    seen = check_checkpoint(report, read(source, "checkpoint"), keys, trust.policy, pinned=pinned)
+    tiles = Tiles(path, "", seen.size)
+    wanted = Wanted(entries=True, forms=trust.forms)
+    tree = rebuild(report, "tiles", workers, tiles, wanted, whole=True)
+    if tree.root != seen.root:
+        raise Refused(f"The tiles have the root {tree.root.hex()}, not the one that was signed.")
+    if not report.is_wrong("tiles"):
+        but = " that the log does not explain" if tree.explained else ""
+        report.ok(
+            "tiles",
+            f"{tree.entries} entries in {tree.tiles_seen} tiles lead to the signed root; "
+            f"{len(tree.streams)} streams count up from 1 without a gap{but}.",
+        )
+        say_of_forms(report, forms=trust.forms)
+    if trust.earlier is None:
+        report.limit(
+            "earlier checkpoint",
+            "Without a checkpoint from before (--earlier) nothing shows that the log was not rewritten.",
+        )
+        return
+    with Check(report, "earlier checkpoint"):
+        check_earlier(report, trust.earlier, keys, seen, tree, whole=True)
 
 
-def _moment(raw: bytes) -> str:
-    found = re.fullmatch(rb"(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(?:\.\d{1,9})?Z", raw)
-    if found is None:
-        raise Refused("The time stamp says no time.")
-    year, month, day, hour, minute, second = (part.decode() for part in found.groups())
-    return f"{year}-{month}-{day} {hour}:{minute}:{second} UTC"
+def say_of_forms(report: Report, *, forms: bool) -> None:
+    """Say whether each entry of the log was found in its canonical form."""
+    if forms:
+        report.ok("entries", "Each entry is in its one canonical form (RFC 8785).")
+    else:
+        report.limit(
+            "entries",
+            "That every entry of the log is in its one canonical form, which all readers read alike, was "
+            "not looked at: --forms does, and takes about four times as long.",
+        )
 
 
-# ── entries ──────────────────────────────────────────────────────────────────────────────────────
-
-_MEMBERS = {"at", "body", "db", "id", "s", "seq", "v"}
-_ENTRIES = json.JSONDecoder(
-    parse_float=_refuse_float, parse_int=_exact_int, parse_constant=_refuse_float
-)
-_CANONICAL = json.JSONEncoder(sort_keys=True, separators=(",", ":"), ensure_ascii=False)
-_READ_WHOLE = frozenset(
-    {
-        "catalog.artifact_version_registered",
-        "catalog.environment_changed",
-        "catalog.environment_created",
-        "deployments.errored",
-        "deployments.failed",
-        BEGAN,
-        "deployments.succeeded",
-        RULES_MET,
-        "releases.approvals_voided",
-        "releases.approved",
-        "releases.blocked",
-        "releases.awaiting_approval",
-        RULES_NOT_MET,
-        "releases.deployed",
-        "releases.deploying",
-        "releases.policy_activated",
-        "releases.rejected",
-        REVIEWED,
-        "releases.sealed",
-        "releases.submitted",
-    }
-)
-"""Events from which the story of a change is told anew."""
+def verify_proof(report: Report, path: str, entry: str | None, trust: Trust) -> None:
+    """Check one proof with its entry."""
+    if entry is None:
+        raise Absent("Give the entry's bytes:  --entry EVENT.json")
+    keys = trust.log_keys or (trust.policy.logs if trust.policy else [])
+    if not keys:
+        raise Absent("Give the log's key:  --log-key")
+    index, nodes, raw = proof_of(_small_file(path))
+    seen = check_checkpoint(report, raw, keys, trust.policy, pinned=True)
+    data = _small_file(entry)
+    if root_of_inclusion(index, seen.size, leaf_hash(data), nodes) != seen.root:
+        raise Refused(f"{entry} is not entry {index} of this log: the proof leads to another root.")
+    report.ok("proof", f"The {len(data)} bytes are entry {index} of {seen.origin}.")
+    found = entry_of(data)
+    report.ok("entry", f"It says: {found['body'].get('type')} in {found['s']} at {found['at']}.")
 
 
-def entry_of(raw: bytes) -> dict[str, Any]:
-    """Return an entry. Its canonical form is checked: then its bytes say one thing only."""
-    try:
-        entry = _ENTRIES.decode(raw.decode())
-        form = _CANONICAL.encode(entry)
-    except (ValueError, RecursionError) as error:
-        raise Refused(f"An entry is not JSON: {error!r:.120}.") from error
-    if not isinstance(entry, dict) or entry.keys() != _MEMBERS or entry["v"] != 1:
-        raise Refused("An entry has not the members that an entry has.")
-    if form.encode("utf-8", "surrogatepass") != raw:
-        raise Refused(f"The entry {entry['id']!r:.40} is not in its canonical form (RFC 8785).")
-    if not isinstance(entry["body"], dict) or not isinstance(entry["seq"], int):
-        raise Refused(f"The entry {entry['id']!r:.40} has no body.")
-    return entry
+def proof_of(raw: bytes) -> tuple[int, list[bytes], bytes]:
+    """Return the index, the path and the checkpoint of a ``.tlog-proof``."""
+    head, gap, checkpoint = raw.partition(b"\n\n")
+    lines = head.decode("ascii", "replace").split("\n")
+    if not gap or lines.pop(0) != "c2sp.org/tlog-proof@v1":
+        raise Refused("It is no proof: c2sp.org/tlog-proof@v1 is not its first line.")
+    if lines and lines[0].startswith("extra "):
+        lines.pop(0)
+    if not lines or not lines[0].startswith("index ") or len(lines) > 64:
+        raise Refused("The proof says no index, or has a longer path than any tree.")
+    index = number_of(lines.pop(0)[len("index ") :])
+    return index, [of_base64(line) for line in lines], checkpoint
 
 
-# ── what an entry says of the rows that name it ──────────────────────────────────────────────────
+def _small_file(path: str) -> bytes:
+    with Path(path).open("rb") as stream:
+        data = stream.read(SMALL + 1)
+    if len(data) > SMALL:
+        raise Refused(f"{path} is larger than {SMALL} bytes.")
+    return data
+
+
+# ── rows.py ───────────────────────────────────────────────────────────────────────────────────────
+# CSV rows of an evidence pack, and the values that audit log entries imply for them.
+
+_GUARDED = re.compile("'+(?:[ \u00a0\t\r\n]*[=+\\-@\uff1d\uff0b\uff0d\uff20]|[\t\r\n])")
 
 _SIGNATURE = {
     "approval": "data.approval",
@@ -1540,6 +1532,82 @@ def _time_of(text: str) -> datetime:
     return datetime.strptime(text[:19], "%Y-%m-%dT%H:%M:%S")  # noqa: DTZ007 -- both are UTC
 
 
+def rows_of(source: Source, name: str) -> Iterator[dict[str, str]]:
+    """Yield the rows of a CSV file (RFC 4180), without the guard before what looks like a formula."""
+    stream = io.BufferedReader(source.open(name))
+    with io.TextIOWrapper(stream, encoding="utf-8", newline="") as text:
+        rows = csv.reader(text, strict=True)
+        header = next(rows, None)
+        if not header or len(set(header)) != len(header):
+            raise Refused(f"{name} has no header, or names a column twice.")
+        for row in rows:
+            if len(row) != len(header):
+                raise Refused(f"{name} has a row of {len(row)} cells, not {len(header)}.")
+            cells = (cell[1:] if _GUARDED.match(cell) else cell for cell in row)
+            yield dict(zip(header, cells))
+
+
+# ── rules.py ──────────────────────────────────────────────────────────────────────────────────────
+# Compliance rules, and the event types and change request states that they depend on.
+
+RULES_MET, RULES_NOT_MET, BEGAN = (
+    "releases.all_rules_met",
+    "releases.checking",
+    "deployments.started",
+)
+EMERGENCY, REVIEWED = "emergency", "releases.reviewed"
+RULES = {
+    "approval before deployment": "Every deployment carried out a change request whose approval rules were "
+    "all met",
+    "separation of duties": "Nobody signed a change that they asked for, or a release that they sealed",
+    "emergency changes": "Emergency changes were reviewed afterwards",
+}
+"""What must hold of every change, as the portal's own controls say it (assurance/rules)."""
+
+OPEN = frozenset(
+    {"submitted", "checking", "blocked", "awaiting_approval", "approved", "scheduled", "queued"}
+)
+"""States of a change that has not begun."""
+OVER = frozenset(
+    {
+        *("deployed", "failed", "errored", "aborted_by_freeze", "rolled_back"),
+        *("rejected", "expired", "withdrawn", "superseded"),
+    }
+)
+"""States of a change whose signatures and deployments are what they will always be."""
+
+
+# ── events.py ─────────────────────────────────────────────────────────────────────────────────────
+# Reading audit events from ``events.jsonl``.
+
+_LINE_END = re.compile(rb',"index":(0|[1-9][0-9]{0,18}),"leaf_hash":"([0-9a-f]{64})"\}')
+_READ_WHOLE = frozenset(
+    {
+        "catalog.artifact_version_registered",
+        "catalog.environment_changed",
+        "catalog.environment_created",
+        "deployments.errored",
+        "deployments.failed",
+        BEGAN,
+        "deployments.succeeded",
+        RULES_MET,
+        "releases.approvals_voided",
+        "releases.approved",
+        "releases.blocked",
+        "releases.awaiting_approval",
+        RULES_NOT_MET,
+        "releases.deployed",
+        "releases.deploying",
+        "releases.policy_activated",
+        "releases.rejected",
+        REVIEWED,
+        "releases.sealed",
+        "releases.submitted",
+    }
+)
+"""Events from which the story of a change is told anew."""
+
+
 @dataclass(frozen=True)
 class Event:
     """What is taken from an entry. ``body`` is kept only where the story of a change needs it."""
@@ -1636,8 +1704,8 @@ def blocks_of(stream: IO[bytes]) -> Iterator[bytes]:
         raise Refused("The last line is cut short.")
 
 
-# ── the story of each change, told from the entries alone ────────────────────────────────────────
-
+# ── history.py ────────────────────────────────────────────────────────────────────────────────────
+# Replaying the history of each change request from its audit events.
 
 _REQUIRED = re.compile(r"([0-9]+) of [a-z0-9]")
 """Of "1 of engineering, 2 of security"."""
@@ -2018,54 +2086,87 @@ class Story:
         )
 
 
-# ── packs ────────────────────────────────────────────────────────────────────────────────────────
+# ── sshsig.py ─────────────────────────────────────────────────────────────────────────────────────
+# Verifying OpenSSH signatures (PROTOCOL.sshsig).
 
+_BEGIN, _END = b"-----BEGIN SSH SIGNATURE-----", b"-----END SSH SIGNATURE-----"
+
+
+def verify_sshsig(
+    armored: bytes, signers: bytes, stream: IO[bytes], namespace: str
+) -> tuple[str, bytes]:
+    """Check what ``ssh-keygen -Y sign`` writes; return the principal and the public key blob."""
+    lines = armored.strip().split(b"\n")
+    if len(lines) < 3 or lines[0].strip() != _BEGIN or lines[-1].strip() != _END:
+        raise Refused("It is no OpenSSH signature.")
+    blob = of_base64(b"".join(line.strip() for line in lines[1:-1]).decode("ascii", "replace"))
+    if blob[:10] != b"SSHSIG\x00\x00\x00\x01":
+        raise Refused("It is an OpenSSH signature of another version.")
+    key, signed_for, reserved, algorithm, signature = _strings(blob[10:], 5)
+    if signed_for != namespace.encode() or algorithm not in {b"sha256", b"sha512"}:
+        raise Refused(f"It was signed for {signed_for!r:.60}, not for {namespace}.")
+    kind, raw = _strings(signature, 2)
+    key_kind, public = _strings(key, 2)
+    if kind != b"ssh-ed25519" or key_kind != b"ssh-ed25519" or len(public) != 32:
+        raise Refused("It is not made with an Ed25519 key.")
+    who = _allowed(signers, key, namespace)
+    digest = hashlib.new(algorithm.decode())
+    for chunk in iter(partial(stream.read, 1 << 20), b""):
+        digest.update(chunk)
+    parts = (signed_for, reserved, algorithm, digest.digest())
+    message = b"SSHSIG" + b"".join(struct.pack(">I", len(part)) + part for part in parts)
+    _verify_signature(Key(who, ED25519, public), raw, message)
+    return who, key
+
+
+def _strings(data: bytes, number: int) -> list[bytes]:
+    found, at = [], 0
+    for _ in range(number):
+        if at + 4 > len(data):
+            raise Refused("The signature is cut short.")
+        length = int.from_bytes(data[at : at + 4], "big")
+        found.append(data[at + 4 : at + 4 + length])
+        at += 4 + length
+    if at != len(data):
+        raise Refused("The signature has another length than it says.")
+    return found
+
+
+def _allowed(signers: bytes, key: bytes, namespace: str) -> str:
+    """Return the principal of the key in an allowed_signers file (ssh-keygen(1), ALLOWED SIGNERS)."""
+    wanted = base64.b64encode(key)
+    refused = "The key that signed it is not among the allowed signers."
+    for line in signers.splitlines():
+        words = line.strip().split()
+        if len(words) < 3 or words[0].startswith(b"#") or wanted not in words[2:]:
+            continue
+        options = b" ".join(words[1 : words.index(wanted) - 1]).decode("utf-8", "replace")
+        limits = re.fullmatch(r'namespaces="([^"*?!]*)"|', options, re.IGNORECASE)
+        if limits is None:
+            raise Absent(
+                f"The allowed signer has options that ssh-keygen understands: {options:.80}."
+            )
+        if limits[1] is None or namespace in limits[1].split(","):
+            return words[0].decode("utf-8", "replace")
+        refused = f"The allowed signer may sign for {limits[1]:.80}, not for {namespace}."
+    raise Refused(refused)
+
+
+# ── pack_files.py ─────────────────────────────────────────────────────────────────────────────────
+# Evidence pack checks: manifest, signature and scope.
+
+NAMESPACE = "gatehouse-pack"
 MANIFEST = "MANIFEST.sha256"
 SIGNATURE = "MANIFEST.sha256.sig"
 EVENTS = "formats/events.jsonl"
 STAMPED = "log/previous-checkpoints/"
 CHANGES = "population/change_requests.csv"
 APPROVALS = "population/approvals.csv"
-OF_CHANGES = frozenset(
-    {
-        "approvals",
-        "artifact_versions",
-        "deployments",
-        "deployments_without_approval",
-        "evidence",
-        "releases",
-    }
-)
-"""Lists of which each row's entry is in the pack."""
-OPEN = frozenset(
-    {"submitted", "checking", "blocked", "awaiting_approval", "approved", "scheduled", "queued"}
-)
-"""States of a change that has not begun."""
-OVER = frozenset(
-    {
-        *("deployed", "failed", "errored", "aborted_by_freeze", "rolled_back"),
-        *("rejected", "expired", "withdrawn", "superseded"),
-    }
-)
-"""States of a change whose signatures and deployments are what they will always be."""
+_MANIFEST_LINE = re.compile(r"([0-9a-f]{64})  (\S+)")
 
 
-_FOR_EVER = (
-    "project", "environment", "kind", "release", "content_digest", "requested_by", "requested_at",
-    "sealed_by", "first_leaf",
-)  # fmt: skip
-"""Those that nothing changes any more, also of a change that went on after the checkpoint."""
-_OF_A_CHANGE = (
-    *_FOR_EVER, "tier", "state", "policy", "policy_version", "policy_digest", "statement_digest",
-    "approvals_required", "approvals_given", "approved_by", "approver_is_requester", "approver_is_sealer",
-    "first_approved_at", "last_approved_at", "rules_met_at", "deployment_started_at", "deployed_at",
-    "approval_before_deployment", "events", "unsealed_events", "last_leaf",
-)  # fmt: skip
-"""Columns of a change that follow from its entries (``Story.cells_of``)."""
-
-
-class Pack:
-    """One pack, checked from the outside inwards."""
+class PackFiles:
+    """The files of a pack, and the state that all pack checks share."""
 
     def __init__(self, report: Report, path: str, trust: Trust, workers: Workers) -> None:
         self.report, self.path, self.trust, self.workers = report, path, trust, workers
@@ -2085,31 +2186,6 @@ class Pack:
         self.flawed: set[str] = set()
         self.moving: set[str] = set()
         self.words: dict[str, list[str]] = {}
-
-    def verify(self) -> None:
-        """Check everything; what fails does not keep the rest from being checked."""
-        for name, check in (
-            ("manifest", self._manifest),
-            ("manifest signature", self._signature),
-            ("scope", self._scope),
-            ("checkpoint", self._checkpoint),
-            ("openssl files", self._openssl_files),
-            ("tiles", self._tiles),
-            ("earlier checkpoint", self._earlier),
-            ("time stamps", self._stamps),
-            ("events", self._events),
-            ("change requests", self._changes),
-            ("approvals", self._approvals),
-            ("deployments", self._deployments),
-            ("lists", self._lists),
-            ("statement of completeness", self._statement),
-            ("whole log", self._whole_log),
-            ("samples", self._samples),
-        ):
-            with Check(self.report, name):
-                check()
-
-    # ── the files ────────────────────────────────────────────────────────────────────────────────
 
     def _manifest(self) -> None:
         listed = self._listed()
@@ -2177,7 +2253,189 @@ class Pack:
         ]
         self.report.ok("scope", f"The pack claims: {', '.join(parts) or 'everything'}.")
 
-    # ── the log's word ───────────────────────────────────────────────────────────────────────────
+    def _period(self) -> tuple[str, str]:
+        return str(self.scope.get("since") or ""), str(self.scope.get("until") or "~")
+
+    def _signed_checkpoint(self) -> Checkpoint:
+        if self.checkpoint is None:
+            raise Absent("There is no checkpoint whose signature holds.")
+        return self.checkpoint
+
+    def _verified_tree(self) -> Tree:
+        if self.tree is None:
+            raise Absent("The tiles do not lead to a signed root.")
+        return self.tree
+
+
+# ── pack_completeness.py ──────────────────────────────────────────────────────────────────────────
+# Evidence pack checks: completeness.
+
+
+class CompletenessChecks(PackFiles):
+    """Checks the statement of completeness and, in full mode, the population against the log."""
+
+    def _statement(self) -> None:
+        statement = json_of(read(self.source, "ipe_statement.json"))
+        seen = self._signed_checkpoint()
+        if statement["log"] != {"origin": seen.origin, "size": seen.size, "root": seen.root.hex()}:
+            raise Refused("The statement of completeness is about another checkpoint.")
+        if {**statement["scope"]} != self.scope:
+            raise Refused("The statement of completeness is about another scope.")
+        self._same_stamps(statement.get("time_stamps", []))
+        self._same_counts(statement)
+        if not self.report.is_wrong("statement of completeness"):
+            self.report.ok(
+                "statement of completeness",
+                f"{len(statement['files'])} files have the rows that it says; "
+                f"{len(statement['reconciliation'])} counts of tables and log agree.",
+            )
+
+    def _same_stamps(self, stated: list[dict[str, Any]]) -> None:
+        sizes = [each["size"] for each in stated]
+        if sizes != self.stamped:
+            raise Refused(
+                f"It tells time stamps on {sizes} entries; those in the pack are on {self.stamped}."
+            )
+        for each in stated:
+            at = f"{each['at'][:19].replace('T', ' ')} UTC"
+            if self.stamps.get(each["size"]) not in (None, (at, each["sha256"])):
+                raise Refused(
+                    f"It tells of another time stamp on {each['size']} entries than the pack's."
+                )
+
+    def _same_counts(self, statement: dict[str, Any]) -> None:
+        for each in statement["files"]:
+            counted = self._count(each["path"])
+            if counted != each["rows"]:
+                self.report.wrong(
+                    "statement of completeness",
+                    f"{each['path']} has {counted} rows; the statement says {each['rows']}.",
+                )
+        for each in statement["reconciliation"]:
+            if each["result"] != "equal":
+                self.report.wrong(
+                    "statement of completeness",
+                    f"The portal itself says: {each['check']}: expected {each['expected']}, "
+                    f"found {each['actual']}.",
+                )
+
+    def _count(self, name: str) -> int:
+        if name not in self.lines:
+            if name.endswith(".csv"):
+                self.lines[name] = sum(1 for _ in rows_of(self.source, name))
+            else:
+                with closing(self.source.open(name)) as stream:
+                    self.lines[name] = sum(block.count(b"\n") + 1 for block in blocks_of(stream))
+        return self.lines[name]
+
+    def _whole_log(self) -> None:
+        """With every entry at hand the population can be drawn anew, by anybody."""
+        if self.scope.get("mode") != "full":
+            self.report.limit(
+                "whole log",
+                "The pack holds a part of the log: that nothing in scope was left out of the lists rests on "
+                "the numbers of the streams and the portal's counts. A pack in full mode shows more.",
+            )
+            return
+        tree = self._verified_tree()
+        listed = {row["change_request"] for row in rows_of(self.source, CHANGES)}
+        found = set()
+        for index, raw in tree.submitted:
+            try:
+                change = self._change_in(index, raw)
+            except Refused as error:
+                self.report.wrong("whole log", f"Entry {index}: {error}")
+                continue
+            if change is not None and self.story.is_in(change, self.scope):
+                found.add(f"CR-{change.number}")
+        for label in sorted(found - listed):
+            self.report.wrong(
+                "whole log", f"{label} is in the log and in scope, and not in the list."
+            )
+        if not self.report.is_wrong("whole log"):
+            self.report.ok(
+                "whole log",
+                f"Drawn anew from all {tree.entries} entries, the population is the same {len(found)}.",
+            )
+
+    def _change_in(self, index: int, raw: bytes) -> Change | None:
+        """Return the change that begins with an entry; None if it had no event in the period."""
+        tail = _tail_of(raw)
+        if tail is None or tail[2] not in self._verified_tree().active:
+            return None
+        stream, body = tail[2].decode("utf-8", "replace"), entry_of(raw)["body"]
+        if body.get("type") != "releases.submitted":
+            raise Refused(f"{stream} does not begin with its submission.")
+        return Change(number_of(stream.rpartition("/")[2]), index, "", body)
+
+
+# ── pack_events.py ────────────────────────────────────────────────────────────────────────────────
+# Evidence pack checks: audit events.
+
+
+class EventChecks(PackFiles):
+    """Checks that each event is in the log, and replays the events."""
+
+    def _events(self) -> None:
+        number, last = 0, -1
+        with closing(self.source.open(EVENTS)) as stream:
+            for found in self.workers.map(events_of_block, blocks_of(stream)):
+                if isinstance(found, str):
+                    raise Refused(found)
+                for event in found:
+                    if event.index <= last:
+                        raise Refused(
+                            f"The events are not in the order of the log at {event.index}."
+                        )
+                    last = event.index
+                    number += 1
+                    self._take(self._as_in_the_tree(event))
+        self.lines[EVENTS] = number
+        if self.tree is None:
+            self.report.unchecked(
+                "events", "Without the tiles nobody can say that they are in the log."
+            )
+        elif not self.report.is_wrong("events"):
+            self.report.ok("events", f"{number} entries are in the log, byte for byte.")
+        self.story.conclude()
+
+    def _take(self, event: Event) -> None:
+        if event.flaw:
+            self.report.wrong("events", event.flaw)
+            self.flawed.add(event.uid)
+        for name, key, cells in event.rows:
+            self.cells[name, key] = cells
+        self.story.tell(event)
+
+    def _as_in_the_tree(self, event: Event) -> Event:
+        """Return the event, with what is wrong with it if it is not the one that was signed."""
+        flaw = "" if event.flaw or self.tree is None else self._flaw_of(event, self.tree.tiles)
+        return replace(event, flaw=flaw, rows=()) if flaw else event
+
+    def _flaw_of(self, event: Event, tiles: Tiles) -> str:
+        if event.index >= tiles.size:
+            return f"The tree has no entry {event.index}."
+        hashes = self._tile(event.index // WIDTH)
+        at = event.index % WIDTH * HASH
+        if hashes is None:
+            return f"The tile over the entry {event.index} is missing."
+        if hashes[at : at + HASH] != event.leaf:
+            return f"Entry {event.index} is not the one in the log."
+        return ""
+
+    def _tile(self, index: int) -> bytes | None:
+        cached: tuple[int, bytes | None] = getattr(self, "_last_tile", (-1, None))
+        if cached[0] != index and self.tree is not None:
+            cached = self._last_tile = (index, self.tree.tiles.get(0, index))
+        return cached[1]
+
+
+# ── pack_log.py ───────────────────────────────────────────────────────────────────────────────────
+# Evidence pack checks: checkpoint and tiles.
+
+
+class LogChecks(PackFiles):
+    """Checks that the tiles match a trusted checkpoint."""
 
     def _checkpoint(self) -> None:
         own = [Key.of(line) for line in read(self.source, "log.vkey").decode().split("\n") if line]
@@ -2234,19 +2492,6 @@ class Pack:
             if full:
                 say_of_forms(self.report, forms=self.trust.forms)
 
-    def _period(self) -> tuple[str, str]:
-        return str(self.scope.get("since") or ""), str(self.scope.get("until") or "~")
-
-    def _signed_checkpoint(self) -> Checkpoint:
-        if self.checkpoint is None:
-            raise Absent("There is no checkpoint whose signature holds.")
-        return self.checkpoint
-
-    def _verified_tree(self) -> Tree:
-        if self.tree is None:
-            raise Absent("The tiles do not lead to a signed root.")
-        return self.tree
-
     def _earlier(self) -> None:
         if self.trust.earlier is not None:
             now = self._signed_checkpoint()
@@ -2254,139 +2499,37 @@ class Pack:
                 self.report, self.trust.earlier, self.keys, now, self._verified_tree(), whole=False
             )
 
-    # ── when the log was in which state ──────────────────────────────────────────────────────────
 
-    def _stamps(self) -> None:
-        sizes = {
-            number_of(name.split("/")[2])
-            for name in self.source.names()
-            if name.startswith(STAMPED)
-        }
-        self.stamped = sorted(sizes)
-        for size in self.stamped:
-            with Check(self.report, "time stamps"):
-                self._stamp(size)
-        if sizes:
-            self.report.limit(
-                "time stamps",
-                "That the authority signed them, and when, is for OpenSSL, with the authority's certificates "
-                f"from where you trust:  openssl ts -verify -CAfile ROOTS -data {STAMPED}"
-                f"{max(sizes)}/checkpoint.body -in {STAMPED}{max(sizes)}/checkpoint.tsr",
-            )
-        else:
-            self.report.limit(
-                "time stamps",
-                "The pack has no time stamp: that the log is as old as it says is the portal's word, and "
-                "that of its witnesses.",
-            )
+# ── pack_populations.py ───────────────────────────────────────────────────────────────────────────
+# Evidence pack checks: population CSV files.
 
-    def _stamp(self, size: int) -> None:
-        base, now = f"{STAMPED}{size}/", self._signed_checkpoint()
-        note = Note.of(self._needed(f"{base}checkpoint"))
-        before = Checkpoint.of_text(note.text)
-        if (before.origin, before.size) != (now.origin, size):
-            raise Refused(
-                f"{base}checkpoint is that of {before.origin} over {before.size} entries."
-            )
-        self._is_signed(note, size)
-        proof = f"log/consistency/{size}-{now.size}.txt"
-        lines = self._needed(proof).decode("ascii", "replace").split("\n")
-        try:
-            require_continued(before, now, [of_base64(line) for line in lines if line])
-        except Refused as error:
-            raise Refused(
-                f"{proof} does not show that this log continues the stamped checkpoint: {error}"
-            ) from None
-        if self._needed(f"{base}checkpoint.body") != note.text.encode():
-            raise Refused(f"{base}checkpoint.body is not the text of the checkpoint.")
-        token = self._needed(f"{base}checkpoint.tsr")
-        stamp = Stamp.of(token)
-        if hashlib.new(stamp.hash, note.text.encode()).digest() != stamp.imprint:
-            raise Refused(f"The time stamp on {size} entries is over something else.")
-        self.stamps[size] = (stamp.time, hashlib.sha256(token).hexdigest())
-        self.report.ok(
-            "time stamps",
-            f"This log continues the checkpoint over its first {size} entries, and a stamp over that one "
-            f"says {stamp.time}.",
-        )
+OF_CHANGES = frozenset(
+    {
+        "approvals",
+        "artifact_versions",
+        "deployments",
+        "deployments_without_approval",
+        "evidence",
+        "releases",
+    }
+)
+"""Lists of which each row's entry is in the pack."""
+_FOR_EVER = (
+    "project", "environment", "kind", "release", "content_digest", "requested_by", "requested_at",
+    "sealed_by", "first_leaf",
+)  # fmt: skip
+"""Those that nothing changes any more, also of a change that went on after the checkpoint."""
+_OF_A_CHANGE = (
+    *_FOR_EVER, "tier", "state", "policy", "policy_version", "policy_digest", "statement_digest",
+    "approvals_required", "approvals_given", "approved_by", "approver_is_requester", "approver_is_sealer",
+    "first_approved_at", "last_approved_at", "rules_met_at", "deployment_started_at", "deployed_at",
+    "approval_before_deployment", "events", "unsealed_events", "last_leaf",
+)  # fmt: skip
+"""Columns of a change that follow from its entries (``Story.cells_of``)."""
 
-    def _is_signed(self, note: Note, size: int) -> None:
-        """By a key that is trusted; or, if the log has another one now, by one that it says it had."""
-        if note.signed_by(self.keys):
-            return
-        before = note.signed_by(self.own)
-        if not before:
-            raise Refused(
-                f"The stamped checkpoint over {size} entries is not signed by a key that is trusted here."
-            )
-        self.report.limit(
-            "time stamps",
-            f"The checkpoint over {size} entries is signed by {before[0][0]}, an earlier key by the pack's "
-            "own word; that the log continues it holds all the same.",
-        )
 
-    def _needed(self, name: str) -> bytes:
-        """Return a file without which a time stamp shows nothing."""
-        if not self.source.has(name):
-            raise Refused(f"{name} is missing.")
-        return read(self.source, name)
-
-    # ── the events ───────────────────────────────────────────────────────────────────────────────
-
-    def _events(self) -> None:
-        number, last = 0, -1
-        with closing(self.source.open(EVENTS)) as stream:
-            for found in self.workers.map(events_of_block, blocks_of(stream)):
-                if isinstance(found, str):
-                    raise Refused(found)
-                for event in found:
-                    if event.index <= last:
-                        raise Refused(
-                            f"The events are not in the order of the log at {event.index}."
-                        )
-                    last = event.index
-                    number += 1
-                    self._take(self._as_in_the_tree(event))
-        self.lines[EVENTS] = number
-        if self.tree is None:
-            self.report.unchecked(
-                "events", "Without the tiles nobody can say that they are in the log."
-            )
-        elif not self.report.is_wrong("events"):
-            self.report.ok("events", f"{number} entries are in the log, byte for byte.")
-        self.story.conclude()
-
-    def _take(self, event: Event) -> None:
-        if event.flaw:
-            self.report.wrong("events", event.flaw)
-            self.flawed.add(event.uid)
-        for name, key, cells in event.rows:
-            self.cells[name, key] = cells
-        self.story.tell(event)
-
-    def _as_in_the_tree(self, event: Event) -> Event:
-        """Return the event, with what is wrong with it if it is not the one that was signed."""
-        flaw = "" if event.flaw or self.tree is None else self._flaw_of(event, self.tree.tiles)
-        return replace(event, flaw=flaw, rows=()) if flaw else event
-
-    def _flaw_of(self, event: Event, tiles: Tiles) -> str:
-        if event.index >= tiles.size:
-            return f"The tree has no entry {event.index}."
-        hashes = self._tile(event.index // WIDTH)
-        at = event.index % WIDTH * HASH
-        if hashes is None:
-            return f"The tile over the entry {event.index} is missing."
-        if hashes[at : at + HASH] != event.leaf:
-            return f"Entry {event.index} is not the one in the log."
-        return ""
-
-    def _tile(self, index: int) -> bytes | None:
-        cached: tuple[int, bytes | None] = getattr(self, "_last_tile", (-1, None))
-        if cached[0] != index and self.tree is not None:
-            cached = self._last_tile = (index, self.tree.tiles.get(0, index))
-        return cached[1]
-
-    # ── the populations ──────────────────────────────────────────────────────────────────────────
+class PopulationChecks(PackFiles):
+    """Compares the population files with the audit events."""
 
     def _changes(self) -> None:
         listed: set[int] = set()
@@ -2630,101 +2773,13 @@ class Pack:
                     check, f"{check[:-1].title()} {key} of {label} is not in the list."
                 )
 
-    def _statement(self) -> None:
-        statement = json_of(read(self.source, "ipe_statement.json"))
-        seen = self._signed_checkpoint()
-        if statement["log"] != {"origin": seen.origin, "size": seen.size, "root": seen.root.hex()}:
-            raise Refused("The statement of completeness is about another checkpoint.")
-        if {**statement["scope"]} != self.scope:
-            raise Refused("The statement of completeness is about another scope.")
-        self._same_stamps(statement.get("time_stamps", []))
-        self._same_counts(statement)
-        if not self.report.is_wrong("statement of completeness"):
-            self.report.ok(
-                "statement of completeness",
-                f"{len(statement['files'])} files have the rows that it says; "
-                f"{len(statement['reconciliation'])} counts of tables and log agree.",
-            )
 
-    def _same_stamps(self, stated: list[dict[str, Any]]) -> None:
-        sizes = [each["size"] for each in stated]
-        if sizes != self.stamped:
-            raise Refused(
-                f"It tells time stamps on {sizes} entries; those in the pack are on {self.stamped}."
-            )
-        for each in stated:
-            at = f"{each['at'][:19].replace('T', ' ')} UTC"
-            if self.stamps.get(each["size"]) not in (None, (at, each["sha256"])):
-                raise Refused(
-                    f"It tells of another time stamp on {each['size']} entries than the pack's."
-                )
+# ── pack_samples.py ───────────────────────────────────────────────────────────────────────────────
+# Evidence pack checks: sampled change requests.
 
-    def _same_counts(self, statement: dict[str, Any]) -> None:
-        for each in statement["files"]:
-            counted = self._count(each["path"])
-            if counted != each["rows"]:
-                self.report.wrong(
-                    "statement of completeness",
-                    f"{each['path']} has {counted} rows; the statement says {each['rows']}.",
-                )
-        for each in statement["reconciliation"]:
-            if each["result"] != "equal":
-                self.report.wrong(
-                    "statement of completeness",
-                    f"The portal itself says: {each['check']}: expected {each['expected']}, "
-                    f"found {each['actual']}.",
-                )
 
-    def _count(self, name: str) -> int:
-        if name not in self.lines:
-            if name.endswith(".csv"):
-                self.lines[name] = sum(1 for _ in rows_of(self.source, name))
-            else:
-                with closing(self.source.open(name)) as stream:
-                    self.lines[name] = sum(block.count(b"\n") + 1 for block in blocks_of(stream))
-        return self.lines[name]
-
-    def _whole_log(self) -> None:
-        """With every entry at hand the population can be drawn anew, by anybody."""
-        if self.scope.get("mode") != "full":
-            self.report.limit(
-                "whole log",
-                "The pack holds a part of the log: that nothing in scope was left out of the lists rests on "
-                "the numbers of the streams and the portal's counts. A pack in full mode shows more.",
-            )
-            return
-        tree = self._verified_tree()
-        listed = {row["change_request"] for row in rows_of(self.source, CHANGES)}
-        found = set()
-        for index, raw in tree.submitted:
-            try:
-                change = self._change_in(index, raw)
-            except Refused as error:
-                self.report.wrong("whole log", f"Entry {index}: {error}")
-                continue
-            if change is not None and self.story.is_in(change, self.scope):
-                found.add(f"CR-{change.number}")
-        for label in sorted(found - listed):
-            self.report.wrong(
-                "whole log", f"{label} is in the log and in scope, and not in the list."
-            )
-        if not self.report.is_wrong("whole log"):
-            self.report.ok(
-                "whole log",
-                f"Drawn anew from all {tree.entries} entries, the population is the same {len(found)}.",
-            )
-
-    def _change_in(self, index: int, raw: bytes) -> Change | None:
-        """Return the change that begins with an entry; None if it had no event in the period."""
-        tail = _tail_of(raw)
-        if tail is None or tail[2] not in self._verified_tree().active:
-            return None
-        stream, body = tail[2].decode("utf-8", "replace"), entry_of(raw)["body"]
-        if body.get("type") != "releases.submitted":
-            raise Refused(f"{stream} does not begin with its submission.")
-        return Change(number_of(stream.rpartition("/")[2]), index, "", body)
-
-    # ── the samples ──────────────────────────────────────────────────────────────────────────────
+class SampleChecks(PackFiles):
+    """Checks the selection, proofs, disclosures and attachments of the samples."""
 
     def _samples(self) -> None:
         samples: dict[str, list[str]] = defaultdict(list)
@@ -2872,7 +2927,238 @@ class Pack:
         return found
 
 
-class Receipt(Pack):
+# ── consistency.py ────────────────────────────────────────────────────────────────────────────────
+# Consistency proofs between two checkpoints (RFC 6962).
+
+
+def require_continued(before: Checkpoint, now: Checkpoint, path: Sequence[bytes]) -> None:
+    """Check that a tree continues an earlier one (RFC 9162, section 2.1.4.2)."""
+    if before.size == now.size and before.root == now.root and not path:
+        return
+    if not path or not 0 < before.size < now.size or any(len(each) != HASH for each in path):
+        raise Refused(f"It leads from no tree of {before.size} entries to one of {now.size}.")
+    # A perfect earlier tree is its own first node, and the proof leaves it out.
+    first, *rest = path if before.size & (before.size - 1) else [before.root, *path]
+    here, last = before.size - 1, now.size - 1
+    while here & 1:
+        here, last = here >> 1, last >> 1
+    if _roots_of_consistency(here, last, first, rest) != (before.root, now.root):
+        raise Refused("It leads to other roots.")
+
+
+def _roots_of_consistency(
+    here: int, last: int, first: bytes, rest: Sequence[bytes]
+) -> tuple[bytes, bytes]:
+    earlier = later = first
+    for sibling in rest:
+        if last == 0:
+            raise Refused("It is longer than the tree is high.")
+        if here & 1 or here == last:
+            earlier, later = node_hash(sibling, earlier), node_hash(sibling, later)
+            while here and not here & 1:
+                here, last = here >> 1, last >> 1
+        else:
+            later = node_hash(later, sibling)
+        here, last = here >> 1, last >> 1
+    if last != 0:
+        raise Refused("It ends below the root.")
+    return earlier, later
+
+
+# ── timestamps.py ─────────────────────────────────────────────────────────────────────────────────
+# Parsing RFC 3161 timestamp tokens.
+
+_SIGNED_DATA, _TST_INFO = (
+    bytes.fromhex("2a864886f70d010702"),
+    bytes.fromhex("2a864886f70d0109100104"),
+)
+_HASHES = {
+    bytes.fromhex("608648016503040201"): "sha256",
+    bytes.fromhex("608648016503040202"): "sha384",
+    bytes.fromhex("608648016503040203"): "sha512",
+}
+_INTEGER, _OCTETS, _OID, _TIME, _SEQUENCE, _TAGGED = 0x02, 0x04, 0x06, 0x18, 0x30, 0xA0
+_GRANTED = (b"\x00", b"\x01")
+
+
+@dataclass(frozen=True)
+class Stamp:
+    """What an RFC 3161 response says; whose signature it has is not looked at."""
+
+    time: str
+    hash: str
+    imprint: bytes
+
+    @classmethod
+    def of(cls, raw: bytes) -> Stamp:
+        """Read a TimeStampResp: the TSTInfo in the signed data of its token (RFC 3161, RFC 5652)."""
+        [response] = _der(raw, _SEQUENCE)
+        status, token = _der(response, _SEQUENCE, _SEQUENCE)
+        if _der(status, _INTEGER)[0] not in _GRANTED:
+            raise Refused("The authority granted no time stamp.")
+        kind, content = _der(token, _OID, _TAGGED)
+        [signed] = _der(content, _SEQUENCE)
+        encapsulated = _der(signed, _INTEGER, 0x31, _SEQUENCE)[2]
+        inner, content = _der(encapsulated, _OID, _TAGGED)
+        if (kind, inner) != (_SIGNED_DATA, _TST_INFO):
+            raise Refused("It is no time stamp.")
+        [info] = _der(_der(content, _OCTETS)[0], _SEQUENCE)
+        _, _, stamped, _, time = _der(info, _INTEGER, _OID, _SEQUENCE, _INTEGER, _TIME)
+        algorithm, imprint = _der(stamped, _SEQUENCE, _OCTETS)
+        named = _HASHES.get(_der(algorithm, _OID)[0])
+        if named is None:
+            raise Refused("The time stamp is over a hash that is not known here.")
+        return cls(_moment(time), named, imprint)
+
+
+def _der(data: bytes, *tags: int) -> list[bytes]:
+    """Return the contents of the first elements of DER, which must have these tags; more may follow."""
+    found, at = [], 0
+    for tag in tags:
+        if at + 2 > len(data) or data[at] != tag:
+            raise Refused("It is not in the form of a time stamp (DER).")
+        length, at = data[at + 1], at + 2
+        if length & 0x80:
+            size = length & 0x7F
+            if not 0 < size <= 4:
+                raise Refused("It is not in the form of a time stamp (DER).")
+            length, at = int.from_bytes(data[at : at + size], "big"), at + size
+        if at + length > len(data):
+            raise Refused("The time stamp is cut short.")
+        found.append(data[at : at + length])
+        at += length
+    return found
+
+
+def _moment(raw: bytes) -> str:
+    found = re.fullmatch(rb"(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(?:\.\d{1,9})?Z", raw)
+    if found is None:
+        raise Refused("The time stamp says no time.")
+    year, month, day, hour, minute, second = (part.decode() for part in found.groups())
+    return f"{year}-{month}-{day} {hour}:{minute}:{second} UTC"
+
+
+# ── pack_timestamps.py ────────────────────────────────────────────────────────────────────────────
+# Evidence pack checks: timestamped checkpoints.
+
+
+class TimestampChecks(PackFiles):
+    """Checks that the log continues each timestamped checkpoint."""
+
+    def _stamps(self) -> None:
+        sizes = {
+            number_of(name.split("/")[2])
+            for name in self.source.names()
+            if name.startswith(STAMPED)
+        }
+        self.stamped = sorted(sizes)
+        for size in self.stamped:
+            with Check(self.report, "time stamps"):
+                self._stamp(size)
+        if sizes:
+            self.report.limit(
+                "time stamps",
+                "That the authority signed them, and when, is for OpenSSL, with the authority's certificates "
+                f"from where you trust:  openssl ts -verify -CAfile ROOTS -data {STAMPED}"
+                f"{max(sizes)}/checkpoint.body -in {STAMPED}{max(sizes)}/checkpoint.tsr",
+            )
+        else:
+            self.report.limit(
+                "time stamps",
+                "The pack has no time stamp: that the log is as old as it says is the portal's word, and "
+                "that of its witnesses.",
+            )
+
+    def _stamp(self, size: int) -> None:
+        base, now = f"{STAMPED}{size}/", self._signed_checkpoint()
+        note = Note.of(self._needed(f"{base}checkpoint"))
+        before = Checkpoint.of_text(note.text)
+        if (before.origin, before.size) != (now.origin, size):
+            raise Refused(
+                f"{base}checkpoint is that of {before.origin} over {before.size} entries."
+            )
+        self._is_signed(note, size)
+        proof = f"log/consistency/{size}-{now.size}.txt"
+        lines = self._needed(proof).decode("ascii", "replace").split("\n")
+        try:
+            require_continued(before, now, [of_base64(line) for line in lines if line])
+        except Refused as error:
+            raise Refused(
+                f"{proof} does not show that this log continues the stamped checkpoint: {error}"
+            ) from None
+        if self._needed(f"{base}checkpoint.body") != note.text.encode():
+            raise Refused(f"{base}checkpoint.body is not the text of the checkpoint.")
+        token = self._needed(f"{base}checkpoint.tsr")
+        stamp = Stamp.of(token)
+        if hashlib.new(stamp.hash, note.text.encode()).digest() != stamp.imprint:
+            raise Refused(f"The time stamp on {size} entries is over something else.")
+        self.stamps[size] = (stamp.time, hashlib.sha256(token).hexdigest())
+        self.report.ok(
+            "time stamps",
+            f"This log continues the checkpoint over its first {size} entries, and a stamp over that one "
+            f"says {stamp.time}.",
+        )
+
+    def _is_signed(self, note: Note, size: int) -> None:
+        """By a key that is trusted; or, if the log has another one now, by one that it says it had."""
+        if note.signed_by(self.keys):
+            return
+        before = note.signed_by(self.own)
+        if not before:
+            raise Refused(
+                f"The stamped checkpoint over {size} entries is not signed by a key that is trusted here."
+            )
+        self.report.limit(
+            "time stamps",
+            f"The checkpoint over {size} entries is signed by {before[0][0]}, an earlier key by the pack's "
+            "own word; that the log continues it holds all the same.",
+        )
+
+    def _needed(self, name: str) -> bytes:
+        """Return a file without which a time stamp shows nothing."""
+        if not self.source.has(name):
+            raise Refused(f"{name} is missing.")
+        return read(self.source, name)
+
+
+# ── pack.py ───────────────────────────────────────────────────────────────────────────────────────
+# Verifying an evidence pack.
+
+
+class Pack(
+    LogChecks, TimestampChecks, EventChecks, PopulationChecks, CompletenessChecks, SampleChecks
+):
+    """One pack, checked from the outside inwards."""
+
+    def verify(self) -> None:
+        """Check everything; what fails does not keep the rest from being checked."""
+        for name, check in (
+            ("manifest", self._manifest),
+            ("manifest signature", self._signature),
+            ("scope", self._scope),
+            ("checkpoint", self._checkpoint),
+            ("openssl files", self._openssl_files),
+            ("tiles", self._tiles),
+            ("earlier checkpoint", self._earlier),
+            ("time stamps", self._stamps),
+            ("events", self._events),
+            ("change requests", self._changes),
+            ("approvals", self._approvals),
+            ("deployments", self._deployments),
+            ("lists", self._lists),
+            ("statement of completeness", self._statement),
+            ("whole log", self._whole_log),
+            ("samples", self._samples),
+        ):
+            with Check(self.report, name):
+                check()
+
+
+# ── receipt.py ────────────────────────────────────────────────────────────────────────────────────
+# Verifying an erasure receipt.
+
+
+class Receipt(PackFiles):
     """The receipt of an erasure: its files, its entry in the log, and that the two agree."""
 
     def verify(self) -> None:
@@ -2929,182 +3215,7 @@ class Receipt(Pack):
         )
 
 
-def hashes_of(path: str, names: list[str]) -> list[tuple[str, str]]:
-    """Return the SHA-256 of files; a file that cannot be read has a sentence instead."""
-    source = source_at(path)
-    found = []
-    for name in names:
-        digest = hashlib.sha256()
-        try:
-            with closing(source.open(name)) as stream:
-                for chunk in iter(partial(stream.read, 1 << 20), b""):
-                    digest.update(chunk)
-            found.append((name, digest.hexdigest()))
-        except (Refused, Absent, OSError) as error:
-            found.append((name, f"it cannot be read ({error})"))
-    return found
-
-
-def rows_of(source: Source, name: str) -> Iterator[dict[str, str]]:
-    """Yield the rows of a CSV file (RFC 4180), without the guard before what looks like a formula."""
-    stream = io.BufferedReader(source.open(name))
-    with io.TextIOWrapper(stream, encoding="utf-8", newline="") as text:
-        rows = csv.reader(text, strict=True)
-        header = next(rows, None)
-        if not header or len(set(header)) != len(header):
-            raise Refused(f"{name} has no header, or names a column twice.")
-        for row in rows:
-            if len(row) != len(header):
-                raise Refused(f"{name} has a row of {len(row)} cells, not {len(header)}.")
-            cells = (cell[1:] if _GUARDED.match(cell) else cell for cell in row)
-            yield dict(zip(header, cells))
-
-
-def proof_of(raw: bytes) -> tuple[int, list[bytes], bytes]:
-    """Return the index, the path and the checkpoint of a ``.tlog-proof``."""
-    head, gap, checkpoint = raw.partition(b"\n\n")
-    lines = head.decode("ascii", "replace").split("\n")
-    if not gap or lines.pop(0) != "c2sp.org/tlog-proof@v1":
-        raise Refused("It is no proof: c2sp.org/tlog-proof@v1 is not its first line.")
-    if lines and lines[0].startswith("extra "):
-        lines.pop(0)
-    if not lines or not lines[0].startswith("index ") or len(lines) > 64:
-        raise Refused("The proof says no index, or has a longer path than any tree.")
-    index = number_of(lines.pop(0)[len("index ") :])
-    return index, [of_base64(line) for line in lines], checkpoint
-
-
-# ── OpenSSH signatures ───────────────────────────────────────────────────────────────────────────
-
-_BEGIN, _END = b"-----BEGIN SSH SIGNATURE-----", b"-----END SSH SIGNATURE-----"
-
-
-def verify_sshsig(
-    armored: bytes, signers: bytes, stream: IO[bytes], namespace: str
-) -> tuple[str, bytes]:
-    """Check what ``ssh-keygen -Y sign`` writes; return the principal and the public key blob."""
-    lines = armored.strip().split(b"\n")
-    if len(lines) < 3 or lines[0].strip() != _BEGIN or lines[-1].strip() != _END:
-        raise Refused("It is no OpenSSH signature.")
-    blob = of_base64(b"".join(line.strip() for line in lines[1:-1]).decode("ascii", "replace"))
-    if blob[:10] != b"SSHSIG\x00\x00\x00\x01":
-        raise Refused("It is an OpenSSH signature of another version.")
-    key, signed_for, reserved, algorithm, signature = _strings(blob[10:], 5)
-    if signed_for != namespace.encode() or algorithm not in {b"sha256", b"sha512"}:
-        raise Refused(f"It was signed for {signed_for!r:.60}, not for {namespace}.")
-    kind, raw = _strings(signature, 2)
-    key_kind, public = _strings(key, 2)
-    if kind != b"ssh-ed25519" or key_kind != b"ssh-ed25519" or len(public) != 32:
-        raise Refused("It is not made with an Ed25519 key.")
-    who = _allowed(signers, key, namespace)
-    digest = hashlib.new(algorithm.decode())
-    for chunk in iter(partial(stream.read, 1 << 20), b""):
-        digest.update(chunk)
-    parts = (signed_for, reserved, algorithm, digest.digest())
-    message = b"SSHSIG" + b"".join(struct.pack(">I", len(part)) + part for part in parts)
-    _verify_signature(Key(who, ED25519, public), raw, message)
-    return who, key
-
-
-def _strings(data: bytes, number: int) -> list[bytes]:
-    found, at = [], 0
-    for _ in range(number):
-        if at + 4 > len(data):
-            raise Refused("The signature is cut short.")
-        length = int.from_bytes(data[at : at + 4], "big")
-        found.append(data[at + 4 : at + 4 + length])
-        at += 4 + length
-    if at != len(data):
-        raise Refused("The signature has another length than it says.")
-    return found
-
-
-def _allowed(signers: bytes, key: bytes, namespace: str) -> str:
-    """Return the principal of the key in an allowed_signers file (ssh-keygen(1), ALLOWED SIGNERS)."""
-    wanted = base64.b64encode(key)
-    refused = "The key that signed it is not among the allowed signers."
-    for line in signers.splitlines():
-        words = line.strip().split()
-        if len(words) < 3 or words[0].startswith(b"#") or wanted not in words[2:]:
-            continue
-        options = b" ".join(words[1 : words.index(wanted) - 1]).decode("utf-8", "replace")
-        limits = re.fullmatch(r'namespaces="([^"*?!]*)"|', options, re.IGNORECASE)
-        if limits is None:
-            raise Absent(
-                f"The allowed signer has options that ssh-keygen understands: {options:.80}."
-            )
-        if limits[1] is None or namespace in limits[1].split(","):
-            return words[0].decode("utf-8", "replace")
-        refused = f"The allowed signer may sign for {limits[1]:.80}, not for {namespace}."
-    raise Refused(refused)
-
-
-# ── a log directory, a single proof ──────────────────────────────────────────────────────────────
-
-
-def verify_log(report: Report, path: str, trust: Trust, workers: Workers) -> None:
-    """Check a published log: every entry, every tile, the signed root, and what came before."""
-    source = source_at(path)
-    keys = trust.log_keys or (trust.policy.logs if trust.policy else [])
-    pinned = bool(keys)
-    if not keys and source.has("log.vkey"):
-        keys = [Key.of(line) for line in read(source, "log.vkey").decode().split("\n") if line]
-    if not keys:
-        raise Absent("Give the log's key:  --log-key")
-    seen = check_checkpoint(report, read(source, "checkpoint"), keys, trust.policy, pinned=pinned)
-    tiles = Tiles(path, "", seen.size)
-    wanted = Wanted(entries=True, forms=trust.forms)
-    tree = rebuild(report, "tiles", workers, tiles, wanted, whole=True)
-    if tree.root != seen.root:
-        raise Refused(f"The tiles have the root {tree.root.hex()}, not the one that was signed.")
-    if not report.is_wrong("tiles"):
-        but = " that the log does not explain" if tree.explained else ""
-        report.ok(
-            "tiles",
-            f"{tree.entries} entries in {tree.tiles_seen} tiles lead to the signed root; "
-            f"{len(tree.streams)} streams count up from 1 without a gap{but}.",
-        )
-        say_of_forms(report, forms=trust.forms)
-    if trust.earlier is None:
-        report.limit(
-            "earlier checkpoint",
-            "Without a checkpoint from before (--earlier) nothing shows that the log was not rewritten.",
-        )
-        return
-    with Check(report, "earlier checkpoint"):
-        check_earlier(report, trust.earlier, keys, seen, tree, whole=True)
-
-
-def say_of_forms(report: Report, *, forms: bool) -> None:
-    """Say whether each entry of the log was found in its canonical form."""
-    if forms:
-        report.ok("entries", "Each entry is in its one canonical form (RFC 8785).")
-    else:
-        report.limit(
-            "entries",
-            "That every entry of the log is in its one canonical form, which all readers read alike, was "
-            "not looked at: --forms does, and takes about four times as long.",
-        )
-
-
-def verify_proof(report: Report, path: str, entry: str | None, trust: Trust) -> None:
-    """Check one proof with its entry."""
-    if entry is None:
-        raise Absent("Give the entry's bytes:  --entry EVENT.json")
-    keys = trust.log_keys or (trust.policy.logs if trust.policy else [])
-    if not keys:
-        raise Absent("Give the log's key:  --log-key")
-    index, nodes, raw = proof_of(_small_file(path))
-    seen = check_checkpoint(report, raw, keys, trust.policy, pinned=True)
-    data = _small_file(entry)
-    if root_of_inclusion(index, seen.size, leaf_hash(data), nodes) != seen.root:
-        raise Refused(f"{entry} is not entry {index} of this log: the proof leads to another root.")
-    report.ok("proof", f"The {len(data)} bytes are entry {index} of {seen.origin}.")
-    found = entry_of(data)
-    report.ok("entry", f"It says: {found['body'].get('type')} in {found['s']} at {found['at']}.")
-
-
-# ── the command ──────────────────────────────────────────────────────────────────────────────────
+# ── main.py ───────────────────────────────────────────────────────────────────────────────────────
 
 _MARKS = {"ok": "ok   ", "wrong": "WRONG", "unchecked": "?    ", "limit": "limit"}
 _CONCLUSIONS = {
@@ -3141,14 +3252,6 @@ def _verify_what_it_is(
         verify_proof(report, path, entry, trust)
     else:
         raise Absent(f"{path} is neither a pack, nor a log's directory, nor a proof.")
-
-
-def _small_file(path: str) -> bytes:
-    with Path(path).open("rb") as stream:
-        data = stream.read(SMALL + 1)
-    if len(data) > SMALL:
-        raise Refused(f"{path} is larger than {SMALL} bytes.")
-    return data
 
 
 def _keys_given(texts: list[str]) -> list[Key]:

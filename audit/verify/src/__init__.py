@@ -1,0 +1,1 @@
+"""Verifier source modules. Run ``python -m devkit.build_programs`` to build ``gatehouse_verify.py``."""

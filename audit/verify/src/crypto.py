@@ -1,0 +1,10 @@
+"""The optional ``cryptography`` dependency."""
+
+try:
+    from cryptography.exceptions import InvalidSignature
+    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
+    from cryptography.hazmat.primitives.serialization import load_pem_public_key
+except ImportError:  # said in a finding: nothing signed can be checked then
+    Ed25519PublicKey = InvalidSignature = load_pem_public_key = None  # type: ignore[assignment, misc]
+
+__all__ = ["Ed25519PublicKey", "InvalidSignature", "load_pem_public_key"]

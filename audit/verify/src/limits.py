@@ -1,0 +1,15 @@
+"""Limits on the size and the file names of untrusted input."""
+
+from __future__ import annotations
+
+import re
+
+SMALL = 16 * 1024 * 1024
+"""Bytes. What is read at once is never larger."""
+
+MOST_FILES = 5_000_000
+MOST_BYTES = 64 * 1024**3
+MOST_INFLATED = 250
+"""A pack is text: it does not shrink to less than a 250th. What does is a bomb."""
+
+_NAME = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._-]{0,199}(?:/[A-Za-z0-9_][A-Za-z0-9._-]{0,199}){0,12}")

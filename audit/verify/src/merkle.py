@@ -1,0 +1,100 @@
+"""Merkle tree hashes and proofs (RFC 6962), and the tile layout (C2SP tlog-tiles)."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterable, Sequence
+
+from audit.verify.src.errors import Refused
+
+HASH = 32
+WIDTH = 256
+EMPTY_ROOT = hashlib.sha256(b"").digest()
+
+
+def leaf_hash(entry: bytes) -> bytes:
+    """Return ``SHA-256(0x00 || entry)``."""
+    return hashlib.sha256(b"\x00" + entry).digest()
+
+
+def node_hash(left: bytes, right: bytes) -> bytes:
+    """Return ``SHA-256(0x01 || left || right)``."""
+    return hashlib.sha256(b"\x01" + left + right).digest()
+
+
+def root_of_inclusion(index: int, size: int, leaf: bytes, path: Sequence[bytes]) -> bytes:
+    """Return the root to which an inclusion proof leads (RFC 9162, section 2.1.3.2)."""
+    if not 0 <= index < size:
+        raise Refused(f"A tree of size {size} has no leaf {index}.")
+    if any(len(each) != HASH for each in path):
+        raise Refused(f"A hash of the proof has not {HASH} bytes.")
+    here, last, node = index, size - 1, leaf
+    for sibling in path:
+        if last == 0:
+            raise Refused("The proof is longer than the tree is high.")
+        if here & 1 or here == last:
+            node = node_hash(sibling, node)
+            while here and not here & 1:
+                here, last = here >> 1, last >> 1
+        else:
+            node = node_hash(node, sibling)
+        here, last = here >> 1, last >> 1
+    if last != 0:
+        raise Refused("The proof ends below the root.")
+    return node
+
+
+def root_of_perfect(data: bytes) -> bytes:
+    """Return the root over 256 hashes."""
+    sha256 = hashlib.sha256
+    nodes = [
+        sha256(b"\x01" + data[at : at + 2 * HASH]).digest() for at in range(0, len(data), 2 * HASH)
+    ]
+    while len(nodes) > 1:
+        pairs = iter(nodes)
+        nodes = [sha256(b"\x01" + left + right).digest() for left, right in zip(pairs, pairs)]
+    return nodes[0]
+
+
+def frontier_of(hashes: Iterable[bytes]) -> list[bytes]:
+    """Return the roots of the maximal perfect subtrees over up to 255 hashes, left to right."""
+    stack: list[bytes] = []
+    for size, node in enumerate(hashes):
+        bits = size
+        while bits & 1:
+            node = node_hash(stack.pop(), node)  # noqa: PLW2901 -- it climbs
+            bits >>= 1
+        stack.append(node)
+    return stack
+
+
+def fold(nodes: Sequence[bytes]) -> bytes:
+    """Return the root over perfect subtrees of falling size."""
+    if not nodes:
+        return EMPTY_ROOT
+    root = nodes[-1]
+    for left in reversed(nodes[:-1]):
+        root = node_hash(left, root)
+    return root
+
+
+def tile_path(level: int | str, index: int, width: int = WIDTH) -> str:
+    """Return a tile's path below the log's prefix."""
+    groups = [f"{index % 1000:03d}"]
+    rest = index // 1000
+    while rest:
+        groups.insert(0, f"x{rest % 1000:03d}")
+        rest //= 1000
+    return f"tile/{level}/{'/'.join(groups)}" + ("" if width == WIDTH else f".p/{width}")
+
+
+def entries_of(bundle: bytes) -> list[bytes]:
+    """Return the entries of a bundle."""
+    entries, at, end = [], 0, len(bundle)
+    while at + 2 <= end:
+        stop = at + 2 + (bundle[at] << 8 | bundle[at + 1])
+        entries.append(bundle[at + 2 : stop])
+        at = stop
+    if at != end:
+        raise Refused("A bundle of entries is cut short.")
+    return entries

@@ -1,0 +1,169 @@
+"""Verifier keys, signed notes and checkpoints (C2SP signed-note, tlog-checkpoint)."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+import struct
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Any
+
+from audit.verify.src.crypto import Ed25519PublicKey, InvalidSignature
+from audit.verify.src.errors import Absent, Refused
+from audit.verify.src.merkle import EMPTY_ROOT, HASH
+from audit.verify.src.parsing import number_of, of_base64
+
+ED25519, COSIGNATURE, ML_DSA_COSIGNATURE = 0x01, 0x04, 0x06
+_KEY_SIZE = {ED25519: 32, COSIGNATURE: 32, ML_DSA_COSIGNATURE: 1312}
+
+
+@dataclass(frozen=True)
+class Key:
+    """A verifier key: ``name+hash+base64(type || key)``."""
+
+    name: str
+    type: int
+    public: bytes
+
+    @property
+    def id(self) -> bytes:
+        """The four bytes by which signature lines name it."""
+        text = self.name.encode() + b"\n" + bytes([self.type]) + self.public
+        return hashlib.sha256(text).digest()[:4]
+
+    @classmethod
+    def of(cls, text: str) -> Key:
+        """Read one."""
+        parts = text.strip().split("+", 2)
+        if len(parts) != 3 or not parts[0]:
+            raise Refused(f"{text!r:.80} is no verifier key.")
+        data = of_base64(parts[2])
+        if not data or _KEY_SIZE.get(data[0]) != len(data) - 1:
+            raise Refused(f"The verifier key {parts[0]:.80} is of a type that is not known here.")
+        key = cls(parts[0], data[0], data[1:])
+        if key.id.hex() != parts[1]:
+            raise Refused(f"The hash in the verifier key {parts[0]:.80} is not that of the key.")
+        return key
+
+    def __str__(self) -> str:
+        return f"{self.name}+{self.id.hex()}"
+
+    def verify(self, text: str, payload: bytes) -> int | None:
+        """Check a signature over a note; return the time that a cosignature states."""
+        time = None
+        if self.type != ED25519:
+            if len(payload) < 8:
+                raise Refused(f"The cosignature of {self} is cut short.")
+            time, payload = int.from_bytes(payload[:8], "big"), payload[8:]
+        _verify_signature(self, payload, _message(self, text, time or 0))
+        return time
+
+
+def _message(key: Key, text: str, time: int) -> bytes:
+    if key.type == ED25519:
+        return text.encode()
+    if key.type == COSIGNATURE:
+        return f"cosignature/v1\ntime {time}\n{text}".encode()
+    seen = Checkpoint.of_text(text)
+    return b"".join(
+        (
+            b"subtree/v1\n\x00",
+            _short(key.name),
+            struct.pack(">Q", time),
+            _short(seen.origin),
+            struct.pack(">QQ", 0, seen.size),
+            seen.root,
+        )
+    )
+
+
+def _short(text: str) -> bytes:
+    data = text.encode()
+    if len(data) > 255:
+        raise Refused(f"The name {text:.40}… is longer than 255 bytes.")
+    return bytes([len(data)]) + data
+
+
+def _verify_signature(key: Key, signature: bytes, message: bytes) -> None:
+    if Ed25519PublicKey is None:
+        raise Absent("Signatures need the package `cryptography`:  pip install cryptography")
+    try:
+        if key.type == ML_DSA_COSIGNATURE:
+            _ml_dsa_key(key.public).verify(signature, message)
+        else:
+            Ed25519PublicKey.from_public_bytes(key.public).verify(signature, message)
+    except InvalidSignature:
+        raise Refused(f"The signature of {key} is not over this text.") from None
+
+
+def _ml_dsa_key(public: bytes) -> Any:
+    try:
+        from cryptography.hazmat.primitives.asymmetric import mldsa  # noqa: PLC0415 -- newer releases
+    except ImportError:
+        raise Absent("ML-DSA-44 signatures need a newer release of `cryptography`.") from None
+    return mldsa.MLDSA44PublicKey.from_public_bytes(public)
+
+
+@dataclass(frozen=True)
+class Note:
+    """A signed note: its text, and (name, key id, payload) of each signature line."""
+
+    text: str
+    signatures: tuple[tuple[str, bytes, bytes], ...]
+
+    @classmethod
+    def of(cls, raw: bytes) -> Note:
+        """Read one; nothing is verified yet."""
+        try:
+            whole = raw.decode()
+        except UnicodeDecodeError:
+            raise Refused("A signed note is UTF-8 text.") from None
+        if re.search(r"[\x00-\x09\x0b-\x1f]", whole):
+            raise Refused("A signed note holds no control characters but newlines.")
+        text, gap, below = whole.rpartition("\n\n")
+        if not gap or not below.endswith("\n"):
+            raise Refused("A signed note is a text, an empty line, and lines of signatures.")
+        lines = below[:-1].split("\n")
+        if len(lines) > 100:
+            raise Refused("A note with more than 100 signatures is not read.")
+        return cls(text + "\n", tuple(cls._line(line) for line in lines))
+
+    @staticmethod
+    def _line(line: str) -> tuple[str, bytes, bytes]:
+        found = re.fullmatch(r"\u2014 ([^\s+]+) (\S+)", line)
+        if found is None:
+            raise Refused(f"{line!r:.80} is no signature line.")
+        data = of_base64(found[2])
+        if len(data) <= 4:
+            raise Refused(f"The signature of {found[1]:.80} is empty.")
+        return found[1], data[:4], data[4:]
+
+    def signed_by(self, keys: Iterable[Key]) -> list[tuple[Key, int | None]]:
+        """Return the known keys whose signatures hold; one that does not hold is refused."""
+        return [
+            (key, key.verify(self.text, payload))
+            for name, key_id, payload in self.signatures
+            for key in keys
+            if (name, key_id) == (key.name, key.id)
+        ]
+
+
+@dataclass(frozen=True)
+class Checkpoint:
+    """A log's name, the size of its tree, and its root."""
+
+    origin: str
+    size: int
+    root: bytes
+
+    @classmethod
+    def of_text(cls, text: str) -> Checkpoint:
+        """Read the text of one."""
+        lines = text.split("\n")
+        if len(lines) < 4 or lines[-1] or not lines[0]:
+            raise Refused("A checkpoint has at least three lines, and each ends with a newline.")
+        found = cls(lines[0], number_of(lines[1]), of_base64(lines[2]))
+        if len(found.root) != HASH or (found.size == 0 and found.root != EMPTY_ROOT):
+            raise Refused("The checkpoint's root is none.")
+        return found

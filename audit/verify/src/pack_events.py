@@ -1,0 +1,69 @@
+"""Evidence pack checks: audit events."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from dataclasses import replace
+
+from audit.verify.src.errors import Refused
+from audit.verify.src.events import Event, blocks_of, events_of_block
+from audit.verify.src.merkle import HASH, WIDTH
+from audit.verify.src.pack_files import EVENTS, PackFiles
+from audit.verify.src.tiles import Tiles
+
+
+class EventChecks(PackFiles):
+    """Checks that each event is in the log, and replays the events."""
+
+    def _events(self) -> None:
+        number, last = 0, -1
+        with closing(self.source.open(EVENTS)) as stream:
+            for found in self.workers.map(events_of_block, blocks_of(stream)):
+                if isinstance(found, str):
+                    raise Refused(found)
+                for event in found:
+                    if event.index <= last:
+                        raise Refused(
+                            f"The events are not in the order of the log at {event.index}."
+                        )
+                    last = event.index
+                    number += 1
+                    self._take(self._as_in_the_tree(event))
+        self.lines[EVENTS] = number
+        if self.tree is None:
+            self.report.unchecked(
+                "events", "Without the tiles nobody can say that they are in the log."
+            )
+        elif not self.report.is_wrong("events"):
+            self.report.ok("events", f"{number} entries are in the log, byte for byte.")
+        self.story.conclude()
+
+    def _take(self, event: Event) -> None:
+        if event.flaw:
+            self.report.wrong("events", event.flaw)
+            self.flawed.add(event.uid)
+        for name, key, cells in event.rows:
+            self.cells[name, key] = cells
+        self.story.tell(event)
+
+    def _as_in_the_tree(self, event: Event) -> Event:
+        """Return the event, with what is wrong with it if it is not the one that was signed."""
+        flaw = "" if event.flaw or self.tree is None else self._flaw_of(event, self.tree.tiles)
+        return replace(event, flaw=flaw, rows=()) if flaw else event
+
+    def _flaw_of(self, event: Event, tiles: Tiles) -> str:
+        if event.index >= tiles.size:
+            return f"The tree has no entry {event.index}."
+        hashes = self._tile(event.index // WIDTH)
+        at = event.index % WIDTH * HASH
+        if hashes is None:
+            return f"The tile over the entry {event.index} is missing."
+        if hashes[at : at + HASH] != event.leaf:
+            return f"Entry {event.index} is not the one in the log."
+        return ""
+
+    def _tile(self, index: int) -> bytes | None:
+        cached: tuple[int, bytes | None] = getattr(self, "_last_tile", (-1, None))
+        if cached[0] != index and self.tree is not None:
+            cached = self._last_tile = (index, self.tree.tiles.get(0, index))
+        return cached[1]

@@ -1,0 +1,135 @@
+"""Evidence pack checks: manifest, signature and scope."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import re
+from collections.abc import Iterator
+from contextlib import closing
+from functools import partial
+from typing import Any
+
+from audit.verify.src.checkpoints import Trust
+from audit.verify.src.errors import Absent, Refused
+from audit.verify.src.history import Story
+from audit.verify.src.limits import _NAME, SMALL
+from audit.verify.src.notes import Checkpoint, Key
+from audit.verify.src.parsing import json_of
+from audit.verify.src.report import Report
+from audit.verify.src.sources import Source, hashes_of, read, source_at
+from audit.verify.src.sshsig import verify_sshsig
+from audit.verify.src.tree import Tree
+from audit.verify.src.witness_policy import Policy
+from audit.verify.src.workers import Workers
+
+NAMESPACE = "gatehouse-pack"
+MANIFEST = "MANIFEST.sha256"
+SIGNATURE = "MANIFEST.sha256.sig"
+EVENTS = "formats/events.jsonl"
+STAMPED = "log/previous-checkpoints/"
+CHANGES = "population/change_requests.csv"
+APPROVALS = "population/approvals.csv"
+_MANIFEST_LINE = re.compile(r"([0-9a-f]{64})  (\S+)")
+
+
+class PackFiles:
+    """The files of a pack, and the state that all pack checks share."""
+
+    def __init__(self, report: Report, path: str, trust: Trust, workers: Workers) -> None:
+        self.report, self.path, self.trust, self.workers = report, path, trust, workers
+        self.source: Source = source_at(path)
+        self.keys: list[Key] = []
+        self.own: list[Key] = []
+        self.policy: Policy | None = None
+        self.checkpoint: Checkpoint | None = None
+        self.notes: set[bytes] = set()
+        self.stamped: list[int] = []
+        self.stamps: dict[int, tuple[str, str]] = {}
+        self.tree: Tree | None = None
+        self.scope: dict[str, Any] = {}
+        self.story = Story(report)
+        self.lines: dict[str, int] = {}
+        self.cells: dict[tuple[str, str], str] = {}
+        self.flawed: set[str] = set()
+        self.moving: set[str] = set()
+        self.words: dict[str, list[str]] = {}
+
+    def _manifest(self) -> None:
+        listed = self._listed()
+        there = set(self.source.names()) - {MANIFEST, SIGNATURE}
+        for name in sorted(there - listed.keys()):
+            self.report.wrong("manifest", f"{name!r:.200} is in the pack and not in the manifest.")
+        for name in sorted(listed.keys() - there):
+            self.report.wrong("manifest", f"{name} is in the manifest and not in the pack.")
+        groups = list(self._groups(sorted(there & listed.keys())))
+        for hashes in self.workers.map(partial(hashes_of, self.path), groups):
+            for name, digest in hashes:
+                if digest != listed[name]:
+                    self.report.wrong("manifest", f"{name} is not as the manifest says: {digest}.")
+        if not self.report.is_wrong("manifest"):
+            self.report.ok("manifest", f"{len(listed)} files have the SHA-256 that it says.")
+
+    def _listed(self) -> dict[str, str]:
+        listed: dict[str, str] = {}
+        for line in read(self.source, MANIFEST, 64 * SMALL).decode().splitlines():
+            found = _MANIFEST_LINE.fullmatch(line)
+            if found is None or not _NAME.fullmatch(found[2]) or found[2] in listed:
+                raise Refused(
+                    f"A line of {MANIFEST} is none, or names a file again: {line!r:.120}."
+                )
+            listed[found[2]] = found[1]
+        return listed
+
+    def _groups(self, names: list[str]) -> Iterator[list[str]]:
+        group: list[str] = []
+        size = 0
+        for name in names:
+            group.append(name)
+            size += self.source.size(name) + 4096
+            if size > SMALL:
+                yield group
+                group, size = [], 0
+        if group:
+            yield group
+
+    def _signature(self) -> None:
+        armored = read(self.source, SIGNATURE)
+        pinned = self.trust.signers is not None
+        signers = self.trust.signers or read(self.source, "allowed_signers")
+        with closing(self.source.open(MANIFEST)) as stream:
+            who, key = verify_sshsig(armored, signers, stream, NAMESPACE)
+        fingerprint = base64.b64encode(hashlib.sha256(key).digest()).decode().rstrip("=")
+        self.report.ok("manifest signature", f"Signed by {who} with the key SHA256:{fingerprint}.")
+        if not pinned:
+            self.report.limit(
+                "manifest signature",
+                "The signer's key came with the pack: compare its fingerprint with the one that the "
+                "operator published, or give --signers.",
+            )
+
+    def _scope(self) -> None:
+        found = json_of(read(self.source, "scope.json"))
+        if not isinstance(found, dict) or found.get("scope") != "gatehouse.pack-scope/v1":
+            raise Refused("scope.json is not of the version that this program knows.")
+        self.scope = found
+        self.story.period = self._period()
+        parts = [
+            f"{name.replace('_', ' ')} {found[name]}"
+            for name in ("project", "environment", "change_requests", "since", "until")
+            if found.get(name)
+        ]
+        self.report.ok("scope", f"The pack claims: {', '.join(parts) or 'everything'}.")
+
+    def _period(self) -> tuple[str, str]:
+        return str(self.scope.get("since") or ""), str(self.scope.get("until") or "~")
+
+    def _signed_checkpoint(self) -> Checkpoint:
+        if self.checkpoint is None:
+            raise Absent("There is no checkpoint whose signature holds.")
+        return self.checkpoint
+
+    def _verified_tree(self) -> Tree:
+        if self.tree is None:
+            raise Absent("The tiles do not lead to a signed root.")
+        return self.tree

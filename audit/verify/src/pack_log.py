@@ -1,0 +1,82 @@
+"""Evidence pack checks: checkpoint and tiles."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from audit.verify.src.checkpoints import check_checkpoint, check_earlier
+from audit.verify.src.crypto import Ed25519PublicKey, load_pem_public_key
+from audit.verify.src.errors import Absent, Refused
+from audit.verify.src.log import say_of_forms
+from audit.verify.src.notes import Key, Note
+from audit.verify.src.pack_files import PackFiles
+from audit.verify.src.sources import read
+from audit.verify.src.tiles import Tiles, Wanted
+from audit.verify.src.tree import rebuild
+from audit.verify.src.witness_policy import Policy
+
+
+class LogChecks(PackFiles):
+    """Checks that the tiles match a trusted checkpoint."""
+
+    def _checkpoint(self) -> None:
+        own = [Key.of(line) for line in read(self.source, "log.vkey").decode().split("\n") if line]
+        self.own = own
+        policy = self.trust.policy
+        if policy is None and self.source.has("policy.tlog"):
+            policy = Policy.of(read(self.source, "policy.tlog"))
+        brought = self.trust.log_keys or (self.trust.policy.logs if self.trust.policy else [])
+        self.keys = brought or own
+        raw = read(self.source, "log/checkpoint")
+        self.checkpoint = check_checkpoint(
+            self.report, raw, self.keys, policy, pinned=bool(brought)
+        )
+        self.policy = policy
+        self.notes.add(raw)
+        if self.trust.policy is None and policy is not None and policy.quorum != "none":
+            self.report.limit(
+                "witnesses",
+                "The policy came with the pack, and whoever wrote the pack may have chosen its witnesses: "
+                "compare it with the one that you know, or give that as --policy.",
+            )
+
+    def _openssl_files(self) -> None:
+        """The same signature once more, in the form that openssl reads."""
+        note = Note.of(read(self.source, "log/checkpoint"))
+        if read(self.source, "log/checkpoint.body") != note.text.encode():
+            raise Refused("log/checkpoint.body is not the text of the checkpoint.")
+        signature = read(self.source, "log/checkpoint.sig")
+        if signature not in [payload for _, _, payload in note.signatures]:
+            raise Refused("log/checkpoint.sig is none of the checkpoint's signatures.")
+        if Ed25519PublicKey is None:
+            raise Absent("log.pem needs the package `cryptography`.")
+        pem: Any = load_pem_public_key(read(self.source, "log.pem"))
+        if pem.public_bytes_raw() not in [key.public for key in self.keys]:
+            raise Refused("log.pem is not the key that signed the checkpoint.")
+        self.report.ok("openssl files", "log.pem, checkpoint.body and checkpoint.sig are the same.")
+
+    def _tiles(self) -> None:
+        seen = self._signed_checkpoint()
+        tiles = Tiles(self.path, "log/", seen.size)
+        full = self.scope.get("mode") == "full"
+        since, until = self._period()
+        period = (since.encode(), until.encode()) if full else None
+        wanted = Wanted(full, full and self.trust.forms, period)
+        tree = rebuild(self.report, "tiles", self.workers, tiles, wanted, whole=full)
+        if tree.root != seen.root:
+            raise Refused(
+                f"The tiles have the root {tree.root.hex()}, not the one that was signed."
+            )
+        self.tree = tree
+        if not self.report.is_wrong("tiles"):
+            entries = f" and {tree.entries} entries" if full else ""
+            self.report.ok("tiles", f"{tree.tiles_seen} tiles{entries} lead to the signed root.")
+            if full:
+                say_of_forms(self.report, forms=self.trust.forms)
+
+    def _earlier(self) -> None:
+        if self.trust.earlier is not None:
+            now = self._signed_checkpoint()
+            check_earlier(
+                self.report, self.trust.earlier, self.keys, now, self._verified_tree(), whole=False
+            )

@@ -1,0 +1,283 @@
+"""Evidence pack checks: population CSV files."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from audit.verify.src.errors import Refused
+from audit.verify.src.history import Change, _yes
+from audit.verify.src.pack_files import APPROVALS, CHANGES, EVENTS, PackFiles
+from audit.verify.src.parsing import number_of
+from audit.verify.src.rows import _APART, COLUMNS, is_same, rows_of
+from audit.verify.src.rules import OPEN
+
+OF_CHANGES = frozenset(
+    {
+        "approvals",
+        "artifact_versions",
+        "deployments",
+        "deployments_without_approval",
+        "evidence",
+        "releases",
+    }
+)
+"""Lists of which each row's entry is in the pack."""
+_FOR_EVER = (
+    "project", "environment", "kind", "release", "content_digest", "requested_by", "requested_at",
+    "sealed_by", "first_leaf",
+)  # fmt: skip
+"""Those that nothing changes any more, also of a change that went on after the checkpoint."""
+_OF_A_CHANGE = (
+    *_FOR_EVER, "tier", "state", "policy", "policy_version", "policy_digest", "statement_digest",
+    "approvals_required", "approvals_given", "approved_by", "approver_is_requester", "approver_is_sealer",
+    "first_approved_at", "last_approved_at", "rules_met_at", "deployment_started_at", "deployed_at",
+    "approval_before_deployment", "events", "unsealed_events", "last_leaf",
+)  # fmt: skip
+"""Columns of a change that follow from its entries (``Story.cells_of``)."""
+
+
+class PopulationChecks(PackFiles):
+    """Compares the population files with the audit events."""
+
+    def _changes(self) -> None:
+        listed: set[int] = set()
+        for row in rows_of(self.source, CHANGES):
+            number = number_of(row["change_request"].removeprefix("CR-"))
+            if number in listed:
+                raise Refused(f"CR-{number} is listed twice.")
+            listed.add(number)
+            if int(row["unsealed_events"] or 0):
+                self.moving.add(row["change_request"])
+            if f"change-request/{number}" not in self.story.flawed:
+                self._compare(number, row)
+        self._none_is_missing(listed)
+        self._name_the_rest("change_requests", {"change_request", *_OF_A_CHANGE})
+        if not self.report.is_wrong("change requests"):
+            self.report.ok(
+                "change requests",
+                f"{len(listed)} rows say what the entries say, and none is missing.",
+            )
+        if self.moving:
+            self.report.limit(
+                "change requests",
+                f"{len(self.moving)} changed after the checkpoint; that part is the portal's word: "
+                f"{', '.join(sorted(self.moving)[:20])}.",
+            )
+
+    def _none_is_missing(self, listed: set[int]) -> None:
+        for number, change in self.story.changes.items():
+            if number not in listed and change.active and self.story.is_in(change, self.scope):
+                self.report.wrong(
+                    "change requests", f"CR-{number} is in the log and not in the list."
+                )
+
+    def _compare(self, number: int, row: dict[str, str]) -> None:
+        """Compare what the tables said with what the entries say."""
+        change = self.story.changes.get(number)
+        sealed = int(row["events"] or 0) - int(row["unsealed_events"] or 0)
+        if change is None:
+            if sealed > 0:
+                self._differs(number, f"its {sealed} entries are not in the pack")
+            elif not int(row["unsealed_events"] or 0):
+                self._differs(number, "it has no event: a row that nobody recorded")
+            return
+        if sealed != change.events:
+            self._differs(number, f"it says {sealed} entries, and there are {change.events}")
+        said = self.story.cells_of(change)
+        goes_on = self._goes_on(row["change_request"])
+        if goes_on:
+            said = {column: said[column] for column in _FOR_EVER}
+        elif row["change_request"] in self.moving:
+            del said["state"], said["last_leaf"]
+        self._compare_cells("change requests", f"CR-{number}", row, said)
+        if not goes_on:
+            self._compare_policy(number, row, change)
+
+    def _compare_policy(self, number: int, row: dict[str, str], change: Change) -> None:
+        policy = (f"{row['policy']} v{row['policy_version']}", row["policy_digest"])
+        known = self.story.policies_of(change)
+        if row["policy"] and known and policy not in known:
+            self._differs(
+                number,
+                f"its policy, policy_version and policy_digest are {' '.join(policy)!r:.160}, which no "
+                "entry put in force there",
+            )
+
+    def _compare_cells(
+        self, check: str, label: str, row: dict[str, str], said: dict[str, Any]
+    ) -> None:
+        for column, value in said.items():
+            cell = " ".join(row.get(each, "") for each in column.split(" "))
+            if value is not None and not is_same(column, cell, str(value)):
+                self.report.wrong(
+                    check, f"{label}: {column} is {cell!r:.80}, in the entries {value!r:.80}."
+                )
+
+    def _differs(self, number: int, what: str) -> None:
+        self.report.wrong("change requests", f"CR-{number}: {what}.")
+
+    def _approvals(self) -> None:
+        wanted = {
+            (str(approval), f"CR-{change.number}")
+            for change in self.story.changes.values()
+            for approval in change.signed
+        }
+        number = len(wanted)
+        for row in rows_of(self.source, APPROVALS):
+            wanted.discard((row["approval"], row["change_request"]))
+            change = self._change_of_row(row)
+            if change is not None and change.is_void(row["approval"]) != bool(row["voided_at"]):
+                self.report.wrong(
+                    "approvals", f"Approval {row['approval']}: the list errs about its voided_at."
+                )
+        self._not_listed("approvals", wanted)
+        self._compare_list("approvals", "voided_at")
+        if not self.report.is_wrong("approvals"):
+            self.report.ok("approvals", f"The {number} signatures in the entries are those listed.")
+
+    def _deployments(self) -> None:
+        wanted = {
+            (str(deployment), f"CR-{change.number}"): granted
+            for change in self.story.changes.values()
+            for deployment, granted in change.deployments.items()
+        }
+        early = {key for key, granted in wanted.items() if not granted}
+        for name, left in (("deployments", set(wanted)), ("deployments_without_approval", early)):
+            columns = (
+                "change_request",
+                "environment",
+                "state",
+                "finished_at",
+                "approved_before",
+                "kind",
+            )
+            for row in self._rows(name):
+                left.discard((row["deployment"], row["change_request"]))
+                change = self._change_of_row(row)
+                if change is not None:
+                    self._compare_deployment(name, row, change)
+            self._not_listed("deployments", left)
+            self._compare_list(name, *columns)
+        if not self.report.is_wrong("deployments"):
+            self.report.ok(
+                "deployments", f"The {len(wanted)} deployments in the entries are those listed."
+            )
+
+    def _compare_deployment(self, name: str, row: dict[str, str], change: Change) -> None:
+        granted = {str(key): value for key, value in change.deployments.items()}
+        ended = {str(key): value for key, value in change.endings.items()}
+        key, open_states = row["deployment"], ("running", "waiting")
+        state, at = ended.get(key, (row["state"] if row["state"] in open_states else "running", ""))
+        said = {
+            "environment": change.data.get("environment"),
+            "state": state,
+            "finished_at": at,
+            "approved_before": _yes(granted.get(key)),
+            "kind": change.data.get("kind"),
+        }
+        label = f"Deployment {key}"
+        self._compare_cells("deployments", label, row, {k: v for k, v in said.items() if k in row})
+
+    def _goes_on(self, label: str) -> bool:
+        """Whether more may have been signed or carried out after the checkpoint than the entries say."""
+        change = self.story.changes.get(int(label[3:])) if label[3:].isdecimal() else None
+        return label in self.moving and (change is None or not change.is_over)
+
+    def _change_of_row(self, row: dict[str, str]) -> Change | None:
+        """Return what the entries say of a row's change; None where they do not say all."""
+        label = row.get("change_request", "")
+        if self._goes_on(label) or f"change-request/{label[3:]}" in self.story.flawed:
+            return None
+        return self.story.changes.get(int(label[3:])) if label[3:].isdecimal() else None
+
+    def _lists(self) -> None:
+        """The other lists, and which of their columns nothing here shows."""
+        self._left_undone()
+        for name in COLUMNS:
+            if name not in self.words:
+                self._compare_list(name)
+        for path in self.source.names():
+            if path.startswith("population/check-"):
+                self._name_the_rest(path[len("population/") : -len(".csv")], set())
+        rest = [f"{name} ({', '.join(columns)})" for name, columns in self.words.items() if columns]
+        if rest:
+            self.report.limit(
+                "lists",
+                f"These columns follow from no entry, and are the portal's word: {'; '.join(rest)}.",
+            )
+        self.report.limit(
+            "lists",
+            "What retells the entries in other forms (report.pdf, index.html, the timelines and summaries of "
+            f"samples, formats/ but for {EVENTS}) is signed with the pack, and was not compared with them.",
+        )
+
+    def _left_undone(self) -> None:
+        name = "approvals_without_deployment"
+        wanted = {
+            f"CR-{change.number}"
+            for change in self.story.changes.values()
+            if change.met_at and not change.deployments
+        }
+        columns = ("project", "environment", "kind", "release", "rules_met_at", "state")
+        for row in self._rows(name):
+            change = self._change_of_row(row)
+            if change is None:
+                continue
+            wanted.discard(row["change_request"])
+            cells = self.story.cells_of(change)
+            said = {column: cells[column] for column in columns}
+            said["may_still_be_deployed"] = _yes(change.state in OPEN)
+            self._compare_cells("lists", f"{name}, {row['change_request']}", row, said)
+        self._not_listed("lists", {(label, label) for label in wanted})
+        self._name_the_rest(name, {"change_request", *columns, "may_still_be_deployed"})
+
+    def _compare_list(self, name: str, *more: str) -> None:
+        """Compare the rows of a list with the entries that tell of them; ``more`` is compared elsewhere."""
+        columns = COLUMNS.get(name, COLUMNS["deployments"])
+        check = name if name in {"approvals", "deployments"} else "lists"
+        of_entry = "deployments" if name.startswith("deployments") else name
+        unknown = 0
+        for number, row in enumerate(self._rows(name), start=1):
+            key = row["event"] if "event" in row else row["membership"]
+            cells = self.cells.get((of_entry, key))
+            if cells is not None:
+                said = dict(zip(("leaf_index", *columns), cells.split(_APART)))
+                said = {
+                    column: value for column, value in said.items() if column.split(" ")[0] in row
+                }
+                self._compare_cells(check, f"{name}, row {number}", row, said)
+            elif key in self.flawed:
+                continue
+            elif self._change_of_row(row) or (row.get("leaf_index") and name in OF_CHANGES):
+                self.report.wrong(check, f"{name}, row {number}: its entry is not in the pack.")
+            else:
+                unknown += 1
+        if unknown:
+            self.report.limit(
+                "lists",
+                f"No entry in the pack tells of {unknown} rows of {name}: they are the portal's word.",
+            )
+        compared = {part for column in columns for part in column.split(" ")}
+        self._name_the_rest(name, {"event", "leaf_index", *compared, *more})
+
+    def _name_the_rest(self, name: str, compared: set[str]) -> None:
+        for row in self._rows(name):
+            self.words[name] = [column for column in row if column not in compared]
+            return
+
+    def _rows(self, name: str) -> Iterator[dict[str, str]]:
+        """Yield the rows of a list; an older pack has not every list."""
+        path = f"population/{name}.csv"
+        return rows_of(self.source, path) if self.source.has(path) else iter(())
+
+    def _not_listed(self, check: str, left: set[tuple[str, str]]) -> None:
+        in_list = (
+            {row["change_request"] for row in rows_of(self.source, CHANGES)} if left else set()
+        )
+        for key, label in sorted(left):
+            is_flawed = f"change-request/{label[3:]}" in self.story.flawed
+            if label in in_list and not self._goes_on(label) and not is_flawed:
+                self.report.wrong(
+                    check, f"{check[:-1].title()} {key} of {label} is not in the list."
+                )

@@ -1,0 +1,214 @@
+"""CSV rows of an evidence pack, and the values that audit log entries imply for them."""
+
+from __future__ import annotations
+
+import csv
+import io
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from datetime import datetime, timedelta
+from typing import Any
+
+from audit.verify.src.errors import Refused
+from audit.verify.src.sources import Source
+
+_GUARDED = re.compile("'+(?:[ \u00a0\t\r\n]*[=+\\-@\uff1d\uff0b\uff0d\uff20]|[\t\r\n])")
+
+_SIGNATURE = {
+    "approval": "data.approval",
+    "change_request": "object.label",
+    "person": "actor.id",
+    "roles": "data.roles",
+    "statement_digest": "data.statement_digest",
+    "given_at": "@at",
+    "leaf_hash": "@leaf",
+}
+ROWS: dict[Any, tuple[str, dict[str, str]]] = {
+    "releases.sealed": (
+        "releases",
+        {
+            "project release": "object.label",
+            "project": "project",
+            "content_digest": "data.content_digest",
+            "sealed_by": "actor.id",
+            "sealed_at": "@at",
+            "items": "#data.digests",
+        },
+    ),
+    "catalog.artifact_version_registered": (
+        "artifact_versions",
+        {
+            "project": "project",
+            "artifact version": "object.label",
+            "kind": "data.kind",
+            "digest": "data.digest",
+            "uri": "data.uri",
+            "repository": "data.repository",
+            "commit": "data.commit",
+            "build_url": "data.build_url",
+            "registered_by": "actor.id",
+            "registered_at": "@at",
+        },
+    ),
+    "releases.evidence_added": (
+        "evidence",
+        {
+            "evidence": "object.id",
+            "project": "project",
+            "kind": "data.kind",
+            "sha256": "data.sha256",
+            "size": "data.size",
+            "outcome": "data.evidence_outcome",
+            "summary": "data.summary",
+            "about": "@s",
+            "parser_version": "data.parser",
+            "added_by": "actor.id",
+            "added_at": "@at",
+        },
+    ),
+    "releases.approved": (
+        "approvals",
+        {**_SIGNATURE, "decision": "=approved", "meaning": "=approval"},
+    ),
+    "releases.rejected": (
+        "approvals",
+        {**_SIGNATURE, "decision": "=rejected", "meaning": "=rejection"},
+    ),
+    "deployments.started": (
+        "deployments",
+        {"deployment": "object.id", "project": "project", "started_at": "@at"},
+    ),
+    "releases.access_review_signed": (
+        "access_reviews",
+        {
+            "access_review": "object.id",
+            "project": "project",
+            "owner": "actor.id",
+            "state": "=signed",
+            "signed_at": "@at",
+            "digest": "data.digest",
+            "kept": "data.kept",
+            "revoked": "data.revoked",
+            "combinations": "data.combinations",
+        },
+    ),
+    "models_registry.found": (
+        "model_findings",
+        {
+            "finding": "data.finding",
+            "project": "project",
+            "model_version": "data.version",
+            "environment": "data.environment",
+            "kind": "data.kind",
+            "sentence": "data.what",
+            "found_at": "@at",
+        },
+    ),
+    "catalog.membership_given": (
+        "memberships",
+        {
+            "membership": "data.membership",
+            "project": "project",
+            "member": "?data.account",
+            "role": "data.role",
+            "given_by": "actor.id",
+            "given_at": "@at",
+            "expires_at": "data.expires_at",
+        },
+    ),
+}
+"""By the type of the entry that tells of a row: the list, and where in the entry each column stands. ``@`` is
+beside its body, ``#`` the number of, ``=`` always the same, ``?`` only where it is there; two names are two
+cells with a blank between."""
+
+ROW_OF_FAILURE = {
+    "at": "@at",
+    "type": "type",
+    "outcome": "outcome",
+    "actor": "actor.id",
+    "project": "project",
+    "stream": "@s",
+    "number": "@seq",
+    "why": "data.why",
+}
+"""Of what failed or was denied, whatever it was."""
+
+COLUMNS = {
+    "failed_or_denied": tuple(ROW_OF_FAILURE),
+    **{name: tuple(columns) for name, columns in ROWS.values()},
+}
+"""By list: the columns that follow from the entry that tells of a row; ``leaf_index`` does too."""
+
+_APART = "\x1f"
+_ANY = "\x00"
+"""For what a list cannot be compared with: whoever records past the portal gives an entry any shape."""
+_BAD = frozenset({"failure", "denied", "error"})
+
+
+def rows_of_entry(index: int, leaf: bytes, entry: dict[str, Any]) -> Iterator[tuple[str, str, str]]:
+    """Yield each list that may have a row about the entry, the row's key, and what the entry says of it."""
+    body = entry["body"]
+    beside = {"at": entry["at"], "s": entry["s"], "seq": entry["seq"], "leaf": leaf.hex()}
+    name, places = ROWS.get(body.get("type"), ("", {}))
+    if name:
+        key = _cell(beside, body, "data.membership") if name == "memberships" else entry["id"]
+        yield name, key, _cells(index, beside, body, places)
+    if body.get("outcome") in _BAD:
+        yield "failed_or_denied", entry["id"], _cells(index, beside, body, ROW_OF_FAILURE)
+
+
+def _cells(index: int, beside: dict[str, Any], body: Any, places: dict[str, str]) -> str:
+    return _APART.join([str(index), *(_cell(beside, body, place) for place in places.values())])
+
+
+def _cell(beside: dict[str, Any], body: Any, place: str) -> str:
+    """Return what stands there, as a list writes it."""
+    if place[0] == "=":
+        return place[1:]
+    if place[0] == "@":
+        return str(beside[place[1:]])
+    value = body
+    for member in place.lstrip("#?").split("."):
+        if not isinstance(value, dict):
+            return _ANY
+        value = value.get(member)
+    if isinstance(value, list):
+        return str(len(value)) if place[0] == "#" else " ".join(map(str, value))
+    if value is None:
+        return _ANY if place[0] == "?" else ""
+    return str(value) if type(value) in (str, int) else _ANY
+
+
+_CLOCKS = timedelta(minutes=5)
+"""A row's time is that of the portal's clock, its entry's that of the database."""
+
+
+def is_same(column: str, cell: str, said: str) -> bool:
+    """Return whether a list says what the entry says."""
+    if said in (cell, _ANY):
+        return True
+    if not column.endswith("_at") or not cell or not said:
+        return False
+    with suppress(ValueError):
+        return abs(_time_of(cell) - _time_of(said)) <= _CLOCKS
+    return False
+
+
+def _time_of(text: str) -> datetime:
+    return datetime.strptime(text[:19], "%Y-%m-%dT%H:%M:%S")  # noqa: DTZ007 -- both are UTC
+
+
+def rows_of(source: Source, name: str) -> Iterator[dict[str, str]]:
+    """Yield the rows of a CSV file (RFC 4180), without the guard before what looks like a formula."""
+    stream = io.BufferedReader(source.open(name))
+    with io.TextIOWrapper(stream, encoding="utf-8", newline="") as text:
+        rows = csv.reader(text, strict=True)
+        header = next(rows, None)
+        if not header or len(set(header)) != len(header):
+            raise Refused(f"{name} has no header, or names a column twice.")
+        for row in rows:
+            if len(row) != len(header):
+                raise Refused(f"{name} has a row of {len(row)} cells, not {len(header)}.")
+            cells = (cell[1:] if _GUARDED.match(cell) else cell for cell in row)
+            yield dict(zip(header, cells))

@@ -1,0 +1,29 @@
+"""Compliance rules, and the event types and change request states that they depend on."""
+
+from __future__ import annotations
+
+RULES_MET, RULES_NOT_MET, BEGAN = (
+    "releases.all_rules_met",
+    "releases.checking",
+    "deployments.started",
+)
+EMERGENCY, REVIEWED = "emergency", "releases.reviewed"
+RULES = {
+    "approval before deployment": "Every deployment carried out a change request whose approval rules were "
+    "all met",
+    "separation of duties": "Nobody signed a change that they asked for, or a release that they sealed",
+    "emergency changes": "Emergency changes were reviewed afterwards",
+}
+"""What must hold of every change, as the portal's own controls say it (assurance/rules)."""
+
+OPEN = frozenset(
+    {"submitted", "checking", "blocked", "awaiting_approval", "approved", "scheduled", "queued"}
+)
+"""States of a change that has not begun."""
+OVER = frozenset(
+    {
+        *("deployed", "failed", "errored", "aborted_by_freeze", "rolled_back"),
+        *("rejected", "expired", "withdrawn", "superseded"),
+    }
+)
+"""States of a change whose signatures and deployments are what they will always be."""

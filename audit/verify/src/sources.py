@@ -1,0 +1,219 @@
+"""Reading files from an untrusted folder or ZIP archive."""
+
+from __future__ import annotations
+
+import hashlib
+import io
+import os
+import stat
+import zipfile
+import zlib
+from collections.abc import Callable, Iterable
+from contextlib import closing
+from functools import partial
+from pathlib import Path
+from typing import IO, Any
+
+from audit.verify.src.errors import Absent, Refused
+from audit.verify.src.limits import _NAME, MOST_BYTES, MOST_FILES, MOST_INFLATED, SMALL
+
+
+class Folder:
+    """Files below a directory. Links and devices are refused, and nothing outside is opened."""
+
+    def __init__(self, path: str) -> None:
+        self.path = path
+        self._sizes: dict[str, int] = {}
+        for base, folders, files in os.walk(path, followlinks=False):
+            for name in [*folders, *files]:
+                whole = os.path.join(base, name)  # noqa: PTH118 -- a million of them
+                self._note(whole, os.lstat(whole))
+
+    def _note(self, whole: str, found: os.stat_result) -> None:
+        if stat.S_ISDIR(found.st_mode):
+            return
+        name = os.path.relpath(whole, self.path).replace(os.sep, "/")
+        if not stat.S_ISREG(found.st_mode):
+            raise Refused(f"{name!r:.120} is a link or a device; a file was expected.")
+        if len(self._sizes) >= MOST_FILES:
+            raise Refused(f"There are more than {MOST_FILES} files.")
+        self._sizes[name] = found.st_size
+
+    def names(self) -> Iterable[str]:
+        """Return the paths of all files."""
+        return self._sizes.keys()
+
+    def has(self, name: str) -> bool:
+        """Return whether there is such a file."""
+        return name in self._sizes
+
+    def size(self, name: str) -> int:
+        """Return its size in bytes."""
+        return self._sizes[name]
+
+    def open(self, name: str) -> IO[bytes]:
+        """Open a file that is there."""
+        if name not in self._sizes:
+            raise Absent(f"{name} is not there.")
+        whole = os.path.join(self.path, *name.split("/"))  # noqa: PTH118 -- a string compared as it is
+        return os.fdopen(os.open(whole, os.O_RDONLY | getattr(os, "O_NOFOLLOW", 0)), "rb")
+
+    def close(self) -> None:
+        """There is nothing to close."""
+
+
+class Zip:
+    """Members of a ZIP. What no honest pack holds is refused before anything is unpacked."""
+
+    def __init__(self, path: str) -> None:
+        self.path = path
+        try:
+            self._zip = zipfile.ZipFile(path)
+        except (zipfile.BadZipFile, ValueError, EOFError, NotImplementedError) as error:
+            raise Refused(f"It is no ZIP that can be read: {error}.") from error
+        self._members: dict[str, zipfile.ZipInfo] = {}
+        try:
+            self._refuse_bombs(Path(path).stat().st_size)
+            for member in self._zip.infolist():
+                self._take(member)
+        except Refused:
+            self._zip.close()
+            raise
+
+    def _refuse_bombs(self, whole: int) -> None:
+        members = self._zip.infolist()
+        if len(members) > MOST_FILES:
+            raise Refused(f"The ZIP has more than {MOST_FILES} members.")
+        packed = sum(member.compress_size for member in members)
+        unpacked = sum(member.file_size for member in members)
+        if packed > whole:
+            raise Refused("The members of the ZIP overlap.")
+        if unpacked > MOST_BYTES or unpacked > MOST_INFLATED * whole + SMALL:
+            raise Refused(
+                f"The ZIP of {whole} bytes would unpack to {unpacked}: it looks like a bomb, and was "
+                "not opened."
+            )
+
+    def _take(self, member: zipfile.ZipInfo) -> None:
+        name = member.orig_filename
+        if name != member.filename or not _NAME.fullmatch(name):
+            raise Refused(f"The ZIP has a member with the name {name!r:.120}.")
+        if name in self._members:
+            raise Refused(f"The ZIP has two members with the name {name}.")
+        if member.flag_bits & 1 or member.compress_type not in {0, 8}:
+            raise Refused(f"{name} is encrypted, or packed in an unusual way.")
+        kind = stat.S_IFMT(member.external_attr >> 16)
+        if kind not in {0, stat.S_IFREG}:
+            raise Refused(f"{name} is a link or a device; a file was expected.")
+        self._members[name] = member
+
+    def names(self) -> Iterable[str]:
+        """Return the paths of all members."""
+        return self._members.keys()
+
+    def has(self, name: str) -> bool:
+        """Return whether there is such a member."""
+        return name in self._members
+
+    def size(self, name: str) -> int:
+        """Return its unpacked size in bytes, as it says itself; reading stops there."""
+        return self._members[name].file_size
+
+    def open(self, name: str) -> IO[bytes]:
+        """Open a member that is there."""
+        if name not in self._members:
+            raise Absent(f"{name} is not there.")
+        return _Unpacking(self._zip, self._members[name])  # type: ignore[return-value]  # the part of a stream that is used
+
+    def close(self) -> None:
+        """Close the archive."""
+        self._zip.close()
+
+
+class _Unpacking(io.RawIOBase):
+    """A member that is being unpacked: what is broken in it is refused, not raised as it comes."""
+
+    def __init__(self, archive: zipfile.ZipFile, member: zipfile.ZipInfo) -> None:
+        super().__init__()
+        self._name = member.filename
+        self._inner = self._refusing(lambda: archive.open(member))
+
+    def _refusing(self, act: Callable[[], Any]) -> Any:
+        try:
+            return act()
+        except (
+            zipfile.BadZipFile,
+            zlib.error,
+            EOFError,
+            NotImplementedError,
+            RuntimeError,
+        ) as error:
+            raise Refused(f"{self._name} cannot be unpacked: {error}.") from error
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        data = self._refusing(lambda: self._inner.read(len(buffer)))
+        buffer[: len(data)] = data
+        return len(data)
+
+    def read(self, size: int = -1) -> bytes:
+        return self._refusing(lambda: self._inner.read(size))  # type: ignore[no-any-return]  # the part of a stream that is used
+
+    def close(self) -> None:
+        if not self.closed and hasattr(self, "_inner"):
+            self._inner.close()
+        super().close()
+
+
+Source = Any
+"""A Folder or a Zip."""
+
+
+_opened: dict[tuple[str, int], Source] = {}
+
+
+def source_at(path: str) -> Source:
+    """Open a folder or a ZIP; every worker process opens its own, since two may not share a position."""
+    here = (path, os.getpid())
+    if here not in _opened:
+        _opened[here] = Folder(path) if Path(path).is_dir() else Zip(path)
+    return _opened[here]
+
+
+def close_sources() -> None:
+    """Close what this run opened."""
+    for source in _opened.values():
+        source.close()
+    _opened.clear()
+
+
+def read(source: Source, name: str, limit: int = SMALL) -> bytes:
+    """Return a file's bytes.
+
+    Raises:
+        Absent: it is not there.
+        Refused: it is larger than what such a file can be.
+    """
+    with closing(source.open(name)) as stream:
+        data: bytes = stream.read(limit + 1)
+    if len(data) > limit:
+        raise Refused(f"{name} is larger than {limit} bytes.")
+    return data
+
+
+def hashes_of(path: str, names: list[str]) -> list[tuple[str, str]]:
+    """Return the SHA-256 of files; a file that cannot be read has a sentence instead."""
+    source = source_at(path)
+    found = []
+    for name in names:
+        digest = hashlib.sha256()
+        try:
+            with closing(source.open(name)) as stream:
+                for chunk in iter(partial(stream.read, 1 << 20), b""):
+                    digest.update(chunk)
+            found.append((name, digest.hexdigest()))
+        except (Refused, Absent, OSError) as error:
+            found.append((name, f"it cannot be read ({error})"))
+    return found

@@ -1,0 +1,77 @@
+"""Parsing RFC 3161 timestamp tokens."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+
+from audit.verify.src.errors import Refused
+
+_SIGNED_DATA, _TST_INFO = (
+    bytes.fromhex("2a864886f70d010702"),
+    bytes.fromhex("2a864886f70d0109100104"),
+)
+_HASHES = {
+    bytes.fromhex("608648016503040201"): "sha256",
+    bytes.fromhex("608648016503040202"): "sha384",
+    bytes.fromhex("608648016503040203"): "sha512",
+}
+_INTEGER, _OCTETS, _OID, _TIME, _SEQUENCE, _TAGGED = 0x02, 0x04, 0x06, 0x18, 0x30, 0xA0
+_GRANTED = (b"\x00", b"\x01")
+
+
+@dataclass(frozen=True)
+class Stamp:
+    """What an RFC 3161 response says; whose signature it has is not looked at."""
+
+    time: str
+    hash: str
+    imprint: bytes
+
+    @classmethod
+    def of(cls, raw: bytes) -> Stamp:
+        """Read a TimeStampResp: the TSTInfo in the signed data of its token (RFC 3161, RFC 5652)."""
+        [response] = _der(raw, _SEQUENCE)
+        status, token = _der(response, _SEQUENCE, _SEQUENCE)
+        if _der(status, _INTEGER)[0] not in _GRANTED:
+            raise Refused("The authority granted no time stamp.")
+        kind, content = _der(token, _OID, _TAGGED)
+        [signed] = _der(content, _SEQUENCE)
+        encapsulated = _der(signed, _INTEGER, 0x31, _SEQUENCE)[2]
+        inner, content = _der(encapsulated, _OID, _TAGGED)
+        if (kind, inner) != (_SIGNED_DATA, _TST_INFO):
+            raise Refused("It is no time stamp.")
+        [info] = _der(_der(content, _OCTETS)[0], _SEQUENCE)
+        _, _, stamped, _, time = _der(info, _INTEGER, _OID, _SEQUENCE, _INTEGER, _TIME)
+        algorithm, imprint = _der(stamped, _SEQUENCE, _OCTETS)
+        named = _HASHES.get(_der(algorithm, _OID)[0])
+        if named is None:
+            raise Refused("The time stamp is over a hash that is not known here.")
+        return cls(_moment(time), named, imprint)
+
+
+def _der(data: bytes, *tags: int) -> list[bytes]:
+    """Return the contents of the first elements of DER, which must have these tags; more may follow."""
+    found, at = [], 0
+    for tag in tags:
+        if at + 2 > len(data) or data[at] != tag:
+            raise Refused("It is not in the form of a time stamp (DER).")
+        length, at = data[at + 1], at + 2
+        if length & 0x80:
+            size = length & 0x7F
+            if not 0 < size <= 4:
+                raise Refused("It is not in the form of a time stamp (DER).")
+            length, at = int.from_bytes(data[at : at + size], "big"), at + size
+        if at + length > len(data):
+            raise Refused("The time stamp is cut short.")
+        found.append(data[at : at + length])
+        at += length
+    return found
+
+
+def _moment(raw: bytes) -> str:
+    found = re.fullmatch(rb"(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(?:\.\d{1,9})?Z", raw)
+    if found is None:
+        raise Refused("The time stamp says no time.")
+    year, month, day, hour, minute, second = (part.decode() for part in found.groups())
+    return f"{year}-{month}-{day} {hour}:{minute}:{second} UTC"

@@ -1,0 +1,86 @@
+"""Witness policies (C2SP tlog-policy)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+
+from audit.verify.src.errors import Refused
+from audit.verify.src.notes import Key
+from audit.verify.src.parsing import number_of
+
+
+@dataclass
+class Policy:
+    """A tlog-policy: the keys of logs and witnesses, and who must have cosigned."""
+
+    logs: list[Key] = field(default_factory=list)
+    witnesses: dict[str, Key] = field(default_factory=dict)
+    groups: dict[str, tuple[int, tuple[str, ...]]] = field(default_factory=dict)
+    quorum: str = ""
+
+    @classmethod
+    def of(cls, raw: bytes) -> Policy:
+        """Read one."""
+        found = cls()
+        for number, line in enumerate(raw.decode("utf-8", "surrogateescape").split("\n"), 1):
+            words = line.split()
+            if not words or words[0].startswith("#"):
+                continue
+            try:
+                found._take(*words)
+            except (KeyError, TypeError, ValueError) as error:
+                raise Refused(f"Line {number} of the policy is none: {line!r:.60}.") from error
+        if not found.quorum:
+            raise Refused("The policy names no quorum.")
+        return found
+
+    def _take(self, verb: str, *rest: str) -> None:
+        if verb == "log" and rest:
+            self.logs.append(self._another(Key.of(rest[0]), self.logs))
+        elif verb == "witness" and len(rest) > 1:
+            self._new(rest[0])
+            self.witnesses[rest[0]] = self._another(Key.of(rest[1]), self.witnesses.values())
+        elif verb == "group" and len(rest) > 2:
+            self._new(rest[0])
+            self._group(rest[0], rest[1], rest[2:])
+        elif verb == "quorum" and len(rest) == 1 and not self.quorum:
+            if rest[0] != "none" and not self._known(rest[0]):
+                raise ValueError(rest[0])
+            self.quorum = rest[0]
+        else:
+            raise ValueError(verb)
+
+    def _group(self, name: str, said: str, members: tuple[str, ...]) -> None:
+        needed = {"any": 1, "all": len(members)}.get(said) or number_of(said)
+        taken = [member for _, others in self.groups.values() for member in others]
+        if not 1 <= needed <= len(members) or not all(map(self._known, members)):
+            raise ValueError(name)
+        if len({*taken, *members}) != len(taken) + len(members):
+            raise Refused(f"A member of the policy's group {name:.80} counts twice.")
+        self.groups[name] = (needed, members)
+
+    @staticmethod
+    def _another(key: Key, others: Iterable[Key]) -> Key:
+        """Return the key; one key under two names would count as two."""
+        if any(key.public == other.public for other in others):
+            raise Refused(f"The policy lists the key of {key.name:.80} twice.")
+        return key
+
+    def _known(self, name: str) -> bool:
+        return name in self.witnesses or name in self.groups
+
+    def _new(self, name: str) -> None:
+        if name == "none" or self._known(name):
+            raise ValueError(name)
+
+    def is_met_by(self, keys: Iterable[Key], name: str = "") -> bool:
+        """Return whether cosignatures by these keys make up the quorum."""
+        have, name = list(keys), name or self.quorum
+        if name == "none":
+            return True
+        if name in self.witnesses:
+            return self.witnesses[name] in have
+        # A group is defined from names above it, so that this ends.
+        needed, members = self.groups[name]
+        return sum(self.is_met_by(have, member) for member in members) >= needed

@@ -1,0 +1,1 @@
+"""CLI source modules. Run ``python -m devkit.build_programs`` to build ``gatehouse.py``."""

@@ -1,0 +1,61 @@
+"""CI system detection and the variables that describe a build."""
+
+from __future__ import annotations
+
+import argparse
+import os
+import re
+
+
+class Ci:
+    """Where a CI says what it builds; names in braces are its variables."""
+
+    def __init__(
+        self, name: str, marker: str, *, tag: str, commit: str, home: str, build: str, run: str
+    ) -> None:
+        self.name = name
+        self.marker = marker
+        self.tag = tag
+        self.commit = commit
+        self.home = home
+        self.build = build
+        self.run = run
+
+
+KNOWN_CIS = (
+    Ci("GitHub Actions", "GITHUB_ACTIONS", tag="{GITHUB_REF}", commit="{GITHUB_SHA}", run="{GITHUB_RUN_ID}",
+       home="{GITHUB_SERVER_URL}/{GITHUB_REPOSITORY}",
+       build="{GITHUB_SERVER_URL}/{GITHUB_REPOSITORY}/actions/runs/{GITHUB_RUN_ID}"),
+    Ci("GitLab", "GITLAB_CI", tag="refs/tags/{CI_COMMIT_TAG}", commit="{CI_COMMIT_SHA}",
+       home="{CI_PROJECT_URL}", build="{CI_PIPELINE_URL}", run="{CI_PIPELINE_ID}"),
+    Ci("CircleCI", "CIRCLECI", tag="refs/tags/{CIRCLE_TAG}", commit="{CIRCLE_SHA1}",
+       home="{CIRCLE_REPOSITORY_URL}", build="{CIRCLE_BUILD_URL}", run="{CIRCLE_WORKFLOW_ID}"),
+    Ci("Buildkite", "BUILDKITE", tag="refs/tags/{BUILDKITE_TAG}", commit="{BUILDKITE_COMMIT}",
+       home="{BUILDKITE_REPO}", build="{BUILDKITE_BUILD_URL}", run="{BUILDKITE_BUILD_ID}"),
+    Ci("Azure Pipelines", "TF_BUILD", tag="{BUILD_SOURCEBRANCH}", commit="{BUILD_SOURCEVERSION}",
+       home="{BUILD_REPOSITORY_URI}", run="{BUILD_BUILDID}",
+       build="{SYSTEM_COLLECTIONURI}{SYSTEM_TEAMPROJECT}/_build/results?buildId={BUILD_BUILDID}"),
+    Ci("Jenkins", "JENKINS_URL", tag="refs/tags/{TAG_NAME}", commit="{GIT_COMMIT}",
+       home="{GIT_URL}", build="{BUILD_URL}", run="{BUILD_TAG}"),
+)  # fmt: skip
+
+
+def filled(template: str) -> str:
+    """Return the text with the values of its variables; nothing when one is missing."""
+    names = re.findall(r"\{(\w+)\}", template)
+    if not all(os.environ.get(name) for name in names):
+        return ""
+    return template.format(**{name: os.environ[name] for name in names})
+
+
+def this_ci() -> Ci:
+    """Return the CI that runs this job, or one that knows nothing."""
+    nobody = Ci("no CI that is known here", "", tag="", commit="", home="", build="", run="")
+    return next((ci for ci in KNOWN_CIS if os.environ.get(ci.marker)), nobody)
+
+
+def run_id(settings: argparse.Namespace) -> str:
+    """Return the id of this pipeline run. Outside a known CI, one shell or script is one run."""
+    from socket import gethostname
+
+    return str(settings.run or filled(this_ci().run) or f"{gethostname()}-{os.getppid()}")[-120:]

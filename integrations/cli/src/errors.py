@@ -1,0 +1,23 @@
+"""Exit statuses and the exception that ends a command."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+
+YES, NO, WRONG_USE, NOT_TOLD, NOT_ALLOWED, PENDING = 0, 1, 2, 3, 4, 8
+
+
+class Stop(Exception):
+    """Ends the command with an exit status and the sentence that explains it."""
+
+    def __init__(
+        self, status: int, sentence: str, problem: Mapping[str, Any] | None = None
+    ) -> None:
+        super().__init__(sentence)
+        self.status = status
+        self.sentence = sentence
+        self.problem = dict(problem or {})

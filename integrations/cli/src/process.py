@@ -1,0 +1,17 @@
+"""Running external programs."""
+
+from __future__ import annotations
+
+from typing import Any
+
+
+def run(*command: str) -> Any:
+    """Run a program and return how it went, None when there is none of that name."""
+    import subprocess
+
+    try:
+        return subprocess.run(
+            command, capture_output=True, text=True, check=False, encoding="utf-8", errors="replace"
+        )
+    except OSError:
+        return None
