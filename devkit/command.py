@@ -2,7 +2,7 @@
 
 ``gatehouse run`` starts the whole portal on this machine, ``gatehouse manage …`` is Django's command line.
 ``gatehouse register``, ``release``, ``request`` and their like are the client for pipelines, which loads
-nothing of the portal.
+nothing of the portal. ``gatehouse --version`` prints the version.
 """
 
 import sys
@@ -12,7 +12,7 @@ from integrations.cli import gatehouse as client
 
 def main() -> int:
     """Run what the command line names."""
-    if sys.argv[1:2] and sys.argv[1] in client.COMMANDS:
+    if sys.argv[1:2] and sys.argv[1] in (*client.COMMANDS, "--version"):
         return client.main()
     if sys.argv[1:2] == ["manage"]:
         from portal.manage import main as manage  # noqa: PLC0415 -- the client starts without it

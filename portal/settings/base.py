@@ -253,7 +253,7 @@ SPECTACULAR_SETTINGS = {
         "Releases on their way: evidence, policy, approvals, carry-out. Times are UTC; one without a zone "
         "is read as UTC, and the answer says so in its member `understood`."
     ),
-    "VERSION": "1",
+    "VERSION": "0.3.0",
     "OAS_VERSION": "3.1.0",
     "SERVE_INCLUDE_SCHEMA": False,
     "SCHEMA_PATH_PREFIX": "/api/v1",
