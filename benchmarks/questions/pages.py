@@ -1,20 +1,20 @@
-"""What a page costs when a hundred thousand change requests lie behind it."""
+"""What a page costs when a hundred thousand change requests lie behind it.
+
+No HTML is cached, so every request costs what a user's first view of the page costs.
+"""
 
 import logging
-import statistics
-import time
 from collections.abc import Iterator
 
 from django.db import connection
 from django.test import Client
 from django.test.utils import CaptureQueriesContext
 
-from benchmarks.client import Request
+from benchmarks.client import Load, Request
 from benchmarks.data import AWAITING
 from benchmarks.report import Row
-from benchmarks.rounds import interleaved, latency
+from benchmarks.rounds import Measure, interleaved, latency
 from benchmarks.setting import Setting
-from catalog.templatetags import components
 
 PAGES = {
     # ours: (address, the same rows in the plain way)
@@ -24,7 +24,8 @@ PAGES = {
     "change request": (f"/change-requests/{AWAITING[0]}/", f"/change-requests/{AWAITING[0]}/"),
 }
 _MOST_QUERIES = 8
-_TIMES = 15
+_MAX_P95_MS = 100
+_P95_SAMPLES = 200
 
 
 def _client(session: str) -> Client:
@@ -42,16 +43,12 @@ def queries_of(client: Client, path: str) -> int:
     return len(seen)
 
 
-def spent_on(client: Client, path: str, *, forgetting: bool) -> float:
-    """Return the seconds of processor that the page takes in this process, the database's not counted."""
-    spent = []
-    for _ in range(_TIMES):
-        if forgetting:
-            components.forget()
-        began = time.process_time()
-        client.get(path)
-        spent.append(time.process_time() - began)
-    return statistics.median(spent)
+def _p95_ms(burst: Measure) -> float:
+    """Return the 95th percentile of the latency, over enough requests to be meaningful."""
+    load = Load()
+    while len(load.latencies) < _P95_SAMPLES:
+        load.latencies += burst().latencies
+    return load.percentile(95) * 1000
 
 
 def measure(setting: Setting) -> Iterator[Row]:
@@ -68,17 +65,16 @@ def measure(setting: Setting) -> Iterator[Row]:
         pair = interleaved(setting.one_at_a_time(setting.baseline, plain), ours, rounds)
         yield Row(
             f"{name} page / select_related + Django template", latency(pair.baseline, 50),
-            latency(pair.ours, 50), pair.latency_ratio(50), at_most=1.5,
+            latency(pair.ours, 50), pair.latency_ratio(50),
+        )  # fmt: skip
+        p95 = _p95_ms(ours)
+        yield Row(
+            f"{name} page: p95 in ms at {setting.ground.size:,} changes", "", f"{p95:.1f} ms", p95,
+            at_most=_MAX_P95_MS,
         )  # fmt: skip
         small = setting.one_at_a_time(setting.small, Request(path, headers=session))
         grown = interleaved(small, ours, rounds)
         yield Row(
             f"{name} page at ten times the rows", latency(grown.baseline, 50),
             latency(grown.ours, 50), grown.latency_ratio(50), at_most=1.3,
-        )  # fmt: skip
-        kept = spent_on(client, path, forgetting=False)
-        first = spent_on(client, path, forgetting=True)
-        yield Row(
-            f"  {name} page drawn for the first time / again: processor time in Python",
-            f"{kept * 1000:.1f} ms", f"{first * 1000:.1f} ms", first / kept,
         )  # fmt: skip

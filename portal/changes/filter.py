@@ -53,10 +53,8 @@ class ChangesFilter(forms.Form):
         super().__init__(data, auto_id="filter_%s")
         self._reader = reader
         field = self.fields["project"]
-        projects = self._projects()
-        self.made_from = repr(projects)
         if isinstance(field, forms.ChoiceField):
-            field.choices = [("", "Any"), *projects]
+            field.choices = [("", "Any"), *self._projects()]
 
     def clean_person(self) -> Sequence[int] | None:
         """Return whom the name means; None when nobody was named."""

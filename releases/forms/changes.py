@@ -202,11 +202,6 @@ class DecisionForm(forms.Form):
         help_text="A rejection needs one; an approval may have one.",
     )
 
-    @property
-    def made_from(self) -> Mapping[str, Any]:
-        """What one differs by from another that is empty."""
-        return self.initial
-
 
 class RejectForm(DecisionForm):
     """A no by somebody who cannot say yes."""
@@ -263,11 +258,11 @@ class CommentForm(forms.Form):
         waiting: Iterable[tuple[int, str]],
     ) -> None:
         super().__init__(data, auto_id="id_talk_%s")
-        self.made_from: Mapping[str, list[tuple[Any, str]]] = {
+        choices_by_field: Mapping[str, list[tuple[Any, str]]] = {
             "whom": list(people),
             "answers": list(waiting),
         }
-        for name, choices in self.made_from.items():
+        for name, choices in choices_by_field.items():
             field = self.fields[name]
             if isinstance(field, forms.ChoiceField):
                 field.choices = [
