@@ -13,7 +13,6 @@ from uuid import UUID
 import orjson
 from django.db import connection
 
-from audit.canonical import canonical
 from audit.errors import NotRecordable
 from audit.names import ALWAYS_SUPPLIED, EventName
 from audit.origin import Origin, current_origin
@@ -22,6 +21,7 @@ from audit.prepared import prepared
 from audit.privacy.sealing import SALT, Private, Sealed, seal
 from audit.privacy.subject_keys import keys_of
 from audit.restored import refuse_after_a_restore
+from common.canonical import NotCanonical, UnsupportedType, canonical_event_bytes
 
 MAX_FREE_TEXT = 4000
 """Characters of one private value; the rest is cut off."""
@@ -154,7 +154,14 @@ def _complain_of_missing_words(name: EventName, supplied: set[str]) -> None:
 
 
 def _bytes_of(body: dict[str, Any], name: EventName) -> bytes:
-    composed = canonical(body)
+    try:
+        composed = canonical_event_bytes(body)
+    except UnsupportedType:
+        raise  # a programming error, not invalid input
+    except NotCanonical as error:
+        raise NotRecordable(
+            f"The event cannot be recorded: {error.path} {error.sentence}"
+        ) from error
     if len(composed) > LARGEST_BODY:
         raise NotRecordable(
             f"The facts of {name} take {len(composed)} bytes, and an entry of the audit log has room "

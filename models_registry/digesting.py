@@ -14,7 +14,7 @@ from typing import Any, Final
 import yaml
 from django.conf import settings
 
-from audit.canonical import canonical
+from common.canonical import canonical_event_bytes
 from models_registry.clients.port import (
     ModelRegistry,
     RegistryError,
@@ -239,4 +239,4 @@ def _words(value: object) -> str:
 
 
 def _digest(document: dict[str, Any]) -> str:
-    return f"sha256:{hashlib.sha256(canonical(document)).hexdigest()}"
+    return f"sha256:{hashlib.sha256(canonical_event_bytes(document)).hexdigest()}"

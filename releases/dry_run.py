@@ -14,7 +14,7 @@ from typing import Any
 
 from django.db.models import TextChoices
 
-from releases.canonical import digest_of
+from common.canonical import digest_of
 from releases.models import ChangeKind, ChangeRequest
 
 

@@ -12,9 +12,9 @@ from django.conf import settings
 from django.db.models import TextField
 from django.utils.module_loading import import_string
 
+from common.canonical import digest_of
 from releases.bars import BarOn
 from releases.baselines.effective import EffectivePolicy
-from releases.canonical import digest_of
 from releases.models import ChangeRequest, PolicyVersion
 from releases.step import Step, as_stated, covers
 

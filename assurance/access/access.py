@@ -9,7 +9,7 @@ from assurance.access.models import AccessDecision, AccessReview, AccessVerdict
 from assurance.access.rights import Place, Right, places_of, rights_in
 from audit.times import in_utc
 from catalog.models import Project
-from releases.canonical import digest_of
+from common.canonical import digest_of
 
 SCHEMA: Final = "gatehouse.access-review/v2"
 

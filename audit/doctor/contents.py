@@ -6,10 +6,10 @@ from typing import Any
 
 import orjson
 
-from audit.canonical import canonical
 from audit.doctor.finding import Finding, judge, rows, value
 from audit.models import Event
 from audit.times import in_utc
+from common.canonical import canonical_event_bytes
 
 NEWEST = 1000
 """How many entries are read back; the tree's own verification reads all of them."""
@@ -85,7 +85,7 @@ def _wrong_in(event: Event) -> Iterator[str]:
         yield "the entry does not hash to its leaf hash."
     try:
         said = orjson.loads(entry)
-        is_canonical = canonical(said) == entry
+        is_canonical = canonical_event_bytes(said) == entry
     except (ValueError, TypeError) as error:
         yield f"the entry is not what is written here: {error}."
         return

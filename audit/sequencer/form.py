@@ -5,8 +5,8 @@ from typing import Any, Final
 
 import orjson
 
-from audit.canonical import canonical
 from audit.depth import DEEPEST, is_too_deep
+from common.canonical import canonical_event_bytes
 
 # Where a number may have a fraction, an exponent or many digits, it is looked at more closely. Without white
 # space, which the one form has nowhere, a number stands behind a key's quotation mark and colon, or behind a
@@ -49,7 +49,7 @@ def _is_canonical(said: Any, entry: bytes) -> bool:
         return orjson.dumps(said, option=orjson.OPT_SORT_KEYS) == entry
     if is_too_deep(said):
         raise ValueError(f"It is nested deeper than {DEEPEST} levels.")
-    return canonical(said) == entry
+    return canonical_event_bytes(said) == entry
 
 
 def has_plain_numbers(entry: bytes) -> bool:

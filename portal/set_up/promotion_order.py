@@ -9,10 +9,10 @@ from typing import Final
 
 from catalog.models import Environment, User, the_portal
 from catalog.permissions import PortalPermission, allowed_portal
+from common.canonical import digest_of
 from releases.actions.create_policy import create_policy
 from releases.actions.publish_policy import publish_policy
 from releases.actions.save_policy_version import save_policy_version
-from releases.canonical import digest_of
 from releases.models import Policy, PolicyVersion
 
 VARIANT_INFIX: Final = "-after-"

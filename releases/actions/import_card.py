@@ -10,9 +10,9 @@ from catalog.errors import InvalidInput
 from catalog.locking import locked
 from catalog.models import ArtifactVersion, RiskTier, User
 from catalog.permissions import Permission, require
+from common.canonical import Json
 from releases.actions.add_evidence import MAX_FILE_NAME
 from releases.actions.save_card import card_of
-from releases.canonical import Json
 from releases.cards.content import OWNER, TIER, Content, cleaned
 from releases.cards.fields import BY_NAME
 from releases.cards.found import Found

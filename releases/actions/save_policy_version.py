@@ -7,8 +7,8 @@ from django.db import transaction
 from audit.record import record
 from catalog.models import Role, User
 from catalog.permissions import PortalPermission, require_portal
+from common.canonical import NotCanonical, digest_of
 from releases.audit_events import ReleaseEvent
-from releases.canonical import NotCanonical, digest_of
 from releases.custom_kinds import every_kind
 from releases.errors import PolicyRefused
 from releases.models import Policy, PolicyVersion

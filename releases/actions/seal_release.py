@@ -9,8 +9,8 @@ from catalog.errors import AlreadyExists
 from catalog.models import ArtifactVersion, Project, User
 from catalog.permissions import Permission, require
 from catalog.validation import check_fields
+from common.canonical import digest_of
 from releases.audit_events import ReleaseEvent
-from releases.canonical import digest_of
 from releases.errors import ReleaseRefused
 from releases.models import Release, ReleaseItem
 

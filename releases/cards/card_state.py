@@ -8,7 +8,7 @@ from typing import TypeAlias
 from django.db.models import F
 
 from audit.times import in_utc
-from releases.canonical import Json
+from common.canonical import Json
 from releases.cards.content import missing_from
 from releases.gates.gate import CardSeen
 from releases.models import CardRevision

@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from cel_expr_python import cel
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.gates.dialect import NONZERO, VARIABLES, new_environment
 from releases.gates.references import members_read
 from releases.gates.tokens import operand_end, tokens_of

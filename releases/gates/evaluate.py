@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 from functools import lru_cache
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.gates import sentences
 from releases.gates.engine import CouldNotAnswer, DoesNotCompile, Rule, compile_rule
 from releases.gates.fair import judge_fairness

@@ -13,7 +13,7 @@ from typing import Final
 
 from packageurl import PackageURL
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.gates.gate import EvidenceSeen, Item
 from releases.outcomes import EvidenceOutcome
 from releases.parsers.excuses.port import EXCUSING, stated_at

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from decimal import Decimal
 from typing import Any
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.gates.asks import Fairness, SmallSlices
 from releases.gates.change import plain
 from releases.gates.gate import Gate, GateOutcome, Item

@@ -6,7 +6,7 @@ from datetime import datetime
 from enum import StrEnum
 from fnmatch import fnmatchcase
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.gates.asks import Compare, Fairness, Licenses, Reproducibility
 from releases.outcomes import EvidenceOutcome, GateVerdict
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from functools import cached_property, lru_cache
 from typing import Final, TypeAlias
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.gates.dialect import VARIABLES
 from releases.gates.tokens import Token, tokens_of
 

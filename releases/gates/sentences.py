@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.gates.engine import CouldNotAnswer, NotYesOrNo
 from releases.gates.gate import Gate, Item
 from releases.gates.references import Reference, references_of

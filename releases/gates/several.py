@@ -5,7 +5,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.gates import sentences
 from releases.gates.evaluate import combine, evaluate_gate, unfit
 from releases.gates.gate import CardSeen, Context, EvidenceSeen, Gate, GateOutcome, Item

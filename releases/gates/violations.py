@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, TypeAlias
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.gates.references import Reference, references_of
 from releases.parsers.kind import Flaw, Kind, as_list, as_mapping
 from releases.parsers.known import kind_named

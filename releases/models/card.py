@@ -10,7 +10,7 @@ from django.db.models import Exists, OuterRef, Q
 from django.utils import timezone
 
 from catalog.models import DIGEST, ArtifactVersion, Project, RiskTier
-from releases.canonical import canonical_bytes
+from common.canonical import canonical_bytes
 from releases.models.change_request import ChangeRequest
 from releases.models.evidence import Evidence
 from releases.states import ChangeRequestState

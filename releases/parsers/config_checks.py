@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import BinaryIO, Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.outcomes import EvidenceOutcome
 from releases.parsers.bounded_read import clip
 from releases.parsers.config_tools import tool_of, trivy

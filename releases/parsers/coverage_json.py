@@ -7,7 +7,7 @@ Only counts are read: coverage.py's `percent_covered` mixes lines and branches a
 from collections.abc import Mapping
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.coverage_measured import Counts, Measured
 from releases.parsers.errors import EvidenceRejected
 from releases.parsers.kind import as_mapping

@@ -7,7 +7,7 @@ from typing import Final, TypeAlias
 
 import orjson
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.bounded_read import clip
 
 _LISTED: Final = 50

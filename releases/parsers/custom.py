@@ -14,7 +14,7 @@ from jsonschema import Draft202012Validator
 from jsonschema.exceptions import SchemaError
 from referencing import Registry
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.outcomes import EvidenceOutcome
 from releases.parsers.bounded_read import clip
 from releases.parsers.documents import read_document

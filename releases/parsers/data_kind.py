@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.kind import Kind, as_list, as_mapping
 from releases.parsers.pins import STRENGTHS, STRONG
 from releases.parsers.port import Facts

@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping
 from itertools import islice
 from typing import BinaryIO, Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.bounded_read import read_text
 from releases.parsers.errors import EvidenceRejected
 from releases.parsers.strict_json import documents_of_a_tool

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from releases.canonical import LARGEST_INTEGER, Json
+from common.canonical import LARGEST_INTEGER, Json
 from releases.parsers.bounded_read import clip
 from releases.parsers.errors import EvidenceRejected
 from releases.parsers.pins import ALGORITHMS, digest_in

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.errors import EvidenceRejected
 
 _Object = Mapping[str, Json]

@@ -4,7 +4,7 @@ import hashlib
 from io import BytesIO
 from typing import BinaryIO, Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.outcomes import EvidenceOutcome
 from releases.parsers.bounded_read import blocks
 from releases.parsers.errors import EvidenceRejected

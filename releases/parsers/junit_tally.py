@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from enum import IntEnum
 from typing import Final, NamedTuple
 
-from releases.canonical import Json
+from common.canonical import Json
 
 MOST_FAILURES: Final = 50
 _ID: Final = 2**64 - 1

@@ -6,7 +6,7 @@ A new kind is one new file here and its line in the settings.
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, BinaryIO, ClassVar, Final, NamedTuple
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.outcomes import EvidenceOutcome
 from releases.parsers.collecting import without_collecting
 from releases.parsers.port import Facts, Parsed, Parser

@@ -3,7 +3,7 @@
 from math import ceil
 from typing import BinaryIO, Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.outcomes import EvidenceOutcome
 from releases.parsers.bounded_read import clip, encoding_marked, read_text
 from releases.parsers.documents import read_document

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from itertools import islice
 from typing import BinaryIO, Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.bounded_read import read_text
 from releases.parsers.errors import EvidenceRejected
 from releases.parsers.kind import as_mapping

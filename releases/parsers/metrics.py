@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import BinaryIO, Final, TypeAlias
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.outcomes import EvidenceOutcome
 from releases.parsers.bounded_read import clip
 from releases.parsers.coverage_hint import WHAT_TO_DO, is_coverage

@@ -4,7 +4,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import BinaryIO, Protocol, TypeAlias
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.outcomes import EvidenceOutcome
 
 Facts: TypeAlias = Mapping[str, Json]

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Final, TypeAlias
 
-from releases.canonical import Json
+from common.canonical import Json
 
 Asked: TypeAlias = int | str | tuple[str, ...]
 """What somebody fills in: a number, a text, or names with commas between them."""

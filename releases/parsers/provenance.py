@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import BinaryIO, Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.outcomes import EvidenceOutcome
 from releases.parsers.bounded_read import clip
 from releases.parsers.errors import EvidenceRejected

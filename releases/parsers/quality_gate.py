@@ -6,7 +6,7 @@ Source: `SonarSource/sonarqube` ProjectStatusAction.java. The answer is about th
 
 from typing import BinaryIO, Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.outcomes import EvidenceOutcome
 from releases.parsers.bounded_read import clip
 from releases.parsers.errors import EvidenceRejected

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, TypeVar
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.bounded_read import clip
 from releases.parsers.severity import SEVERITIES, severity_in_cvss_2, severity_of
 

@@ -5,7 +5,7 @@ GitLab's dependency and container scanning have the same form and are about pack
 
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.kind import as_mapping
 from releases.parsers.port import Facts
 from releases.parsers.values import objects, text

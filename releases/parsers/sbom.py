@@ -4,7 +4,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 from typing import BinaryIO, Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.outcomes import EvidenceOutcome
 from releases.parsers.boms import cyclonedx, is_bom, read_bom
 from releases.parsers.boms.port import Bom, Component

@@ -7,7 +7,7 @@ CVSS 2 knows no critical (NVD's bands end with high at 10.0).
 from collections.abc import Mapping
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 
 SEVERITIES: Final = ("critical", "high", "medium", "low")
 """The worst first."""

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any, BinaryIO, Final, NoReturn
 
-from releases.canonical import LARGEST_INTEGER, Json
+from common.canonical import LARGEST_INTEGER, Json
 from releases.parsers.bounded_read import clip, read_text
 from releases.parsers.errors import EvidenceRejected
 

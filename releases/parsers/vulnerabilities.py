@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from typing import BinaryIO, Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.outcomes import EvidenceOutcome
 from releases.parsers.boms import cyclonedx, is_bom
 from releases.parsers.bounded_read import clip

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Final
 
-from releases.canonical import NotCanonical, canonical_bytes
+from common.canonical import NotCanonical, canonical_bytes
 from releases.policy_document.document import ApprovalRule, Policy
 from releases.policy_document.gate_problems import gate_problems
 from releases.policy_document.problems import PolicyProblem, hint

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from io import BytesIO
 from typing import BinaryIO, Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.documents import read_document
 from releases.parsers.errors import EvidenceRejected
 from releases.parsers.kind import as_list, as_mapping

@@ -27,7 +27,7 @@ LISTS = [
 def crowd(payments, policy):
     """More of everything than goes on one page."""
     from catalog.grants import sync_grants  # noqa: PLC0415 -- needs Django
-    from releases.canonical import digest_of  # noqa: PLC0415 -- needs Django
+    from common.canonical import digest_of  # noqa: PLC0415 -- needs Django
     from releases.models import Policy, PolicyVersion  # noqa: PLC0415 -- needs Django
 
     admin = factories.admin()

@@ -4,6 +4,7 @@ import pytest
 
 from audit.models import Event
 from catalog.errors import AlreadyExists, InvalidInput, NotFound, NotPermitted
+from common.canonical import canonical_bytes
 from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.actions.create_cluster import create_cluster
 from deployments.actions.remove_binding import remove_binding
@@ -11,7 +12,6 @@ from deployments.actions.set_target import TargetSpec, set_target
 from deployments.errors import BeingCarriedOut, TargetRefused
 from deployments.models import Cluster, Target
 from deployments.statement import target_of
-from releases.canonical import canonical_bytes
 from releases.tasks import reevaluate_environment
 from tests import factories
 from tests.deployments.ground import Ground, run

@@ -6,10 +6,10 @@ import pytest
 from django.core.cache import cache
 from django.urls import reverse
 
-from audit.canonical import canonical
 from audit.models import Event
 from catalog.actions.add_identity import add_identity
 from catalog.models import ArtifactKind
+from common.canonical import canonical_event_bytes
 from models_registry import work
 from models_registry.models import DigestBasis, Intake, ModelVersion
 from models_registry.queue import READ_FILES
@@ -182,7 +182,7 @@ def test_the_digest_is_over_the_files_and_anybody_can_compute_it_again(lab, anna
     ]
     whole = {"model": "gatehouse.model-files/v1", "files": files}
     assert version.files == files
-    assert version.artifact_version.digest == f"sha256:{sha256(canonical(whole))}"
+    assert version.artifact_version.digest == f"sha256:{sha256(canonical_event_bytes(whole))}"
     assert version.digest_basis == DigestBasis.FILES
 
 

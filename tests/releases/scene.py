@@ -67,7 +67,7 @@ def junit(passed: int = 3, failed: int = 0) -> bytes:
 
 
 def digest(seed: object) -> str:
-    from releases.canonical import digest_of  # noqa: PLC0415 -- only here
+    from common.canonical import digest_of  # noqa: PLC0415 -- only here
 
     return digest_of(str(seed))
 

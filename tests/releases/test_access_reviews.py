@@ -27,7 +27,7 @@ from catalog.actions.set_portal_permissions import set_portal_permissions
 from catalog.errors import AlreadyExists, InvalidInput, NotPermitted, WrongMoment
 from catalog.models import Membership, Role
 from catalog.permissions import Permission, allowed
-from releases.canonical import digest_of
+from common.canonical import digest_of
 from releases.errors import AccessChanged
 from tests import factories
 

@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
 
-from releases.canonical import digest_of
+from common.canonical import digest_of
 from releases.gates import AppliesTo, Gate, OnFail
 from releases.policy_document import (
     ApprovalRule,

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.boms.port import Bom, Component
 from releases.parsers.image_names import digest_in_purl, digests_in
 from releases.parsers.kind import as_list, as_mapping

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.boms.port import Bom, Component
 from releases.parsers.errors import EvidenceRejected
 from releases.parsers.image_names import digest_in_purl

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.config_tools.port import COUNTS, Checked, Failure, Tool
 from releases.parsers.kind import as_mapping
 from releases.parsers.severity import severity_of

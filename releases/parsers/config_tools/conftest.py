@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.config_tools.port import Checked, Failure, Tool
 from releases.parsers.kind import as_list
 from releases.parsers.values import number, objects, text

@@ -3,7 +3,7 @@
 from collections import Counter
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.config_tools.port import Checked, Failure, Tool
 from releases.parsers.values import objects, text
 

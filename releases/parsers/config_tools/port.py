@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 
 COUNTS: Final = ("passed", "failed", "warned", "skipped", "errors")
 

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.config_tools.port import Checked, Failure, Tool
 from releases.parsers.kind import as_mapping
 from releases.parsers.port import Facts

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.excuses import csaf, cyclonedx, openvex
 from releases.parsers.excuses.port import Document
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.excuses.port import Document, Excuse
 from releases.parsers.kind import as_mapping
 from releases.parsers.port import Facts

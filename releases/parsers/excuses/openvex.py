@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.excuses.port import Document, Excuse
 from releases.parsers.image_names import digests_in
 from releases.parsers.kind import as_list, as_mapping

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.load_tools import k6
 from releases.parsers.load_tools.others import IN_JSON
 from releases.parsers.load_tools.port import Load

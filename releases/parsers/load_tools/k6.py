@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from math import ceil
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.kind import as_mapping
 from releases.parsers.load_tools.port import Load, Numbers
 from releases.parsers.port import Facts

@@ -14,7 +14,7 @@ from itertools import accumulate
 from math import ceil
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.errors import EvidenceRejected
 from releases.parsers.kind import as_mapping
 from releases.parsers.load_tools.port import Load, Numbers

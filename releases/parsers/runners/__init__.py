@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.runners import ctrf, cucumber, cypress, jest, playwright, pytest_json
 from releases.parsers.runners.dotnet import nunit, nunit_2, trx, xunit
 from releases.parsers.runners.port import Ran, Runner

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.junit_tally import Verdict
 from releases.parsers.kind import as_mapping
 from releases.parsers.port import Facts

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.junit_cases import LONGEST_MESSAGE
 from releases.parsers.junit_tally import Verdict
 from releases.parsers.kind import as_mapping

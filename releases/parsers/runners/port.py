@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.bounded_read import clip
 from releases.parsers.errors import EvidenceRejected
 from releases.parsers.junit_attributes import began_at

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.boms.cyclonedx import components_of, read
 from releases.parsers.image_names import repository_of
 from releases.parsers.kind import as_list, as_mapping

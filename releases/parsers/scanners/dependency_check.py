@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.kind import as_list, as_mapping
 from releases.parsers.port import Facts
 from releases.parsers.scanners.port import Finding, Scan, Scanner, severity

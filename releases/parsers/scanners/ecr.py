@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.image_names import digests_in
 from releases.parsers.kind import as_mapping
 from releases.parsers.port import Facts

@@ -7,7 +7,7 @@ findings for it, and neither are they here: they count as suppressed. It knows n
 from collections.abc import Iterable
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.kind import as_mapping
 from releases.parsers.port import Facts
 from releases.parsers.scanners.port import Finding, Scan, Scanner

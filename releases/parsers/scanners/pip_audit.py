@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.kind import as_list, as_mapping
 from releases.parsers.scanners.port import Finding, Scan, Scanner
 from releases.parsers.values import objects, text, texts

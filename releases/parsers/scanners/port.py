@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from releases.canonical import Json
+from common.canonical import Json
 from releases.parsers.severity import severity_of
 
 UNKNOWN = "unknown"

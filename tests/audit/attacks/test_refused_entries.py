@@ -11,7 +11,6 @@ from hypothesis import strategies as st
 
 from assurance.log.proving import prove
 from audit.actions.settle_refused import settle_refused
-from audit.canonical import canonical
 from audit.completeness.alarms import open_alarms
 from audit.completeness.verification import verify_log
 from audit.completeness.watch import watch
@@ -21,6 +20,7 @@ from audit.sealing import NotSealed, proof_of
 from audit.sequencer.batch import take_batch
 from audit.sequencer.form import DEEPEST, flaw_of, has_plain_numbers
 from audit.verify import gatehouse_verify as verifier
+from common.canonical import canonical_event_bytes
 from tests import factories as make
 from tests.audit.sealing import tamper
 from tests.support.log import connected, sequence, write
@@ -103,7 +103,9 @@ def test_the_application_that_writes_an_entry_of_two_meanings_gets_it_refused():
 @pytest.mark.django_db(transaction=True)
 def test_what_only_looks_dangerous_is_put_into_the_tree():
     for data in HARMLESS.values():
-        attempt(canonical({"actor": {"id": "usr_1"}, "data": data, "type": "t"}).decode())
+        attempt(
+            canonical_event_bytes({"actor": {"id": "usr_1"}, "data": data, "type": "t"}).decode()
+        )
     assert sequence() == len(HARMLESS)
     assert not RefusedEntry.objects.exists()
     assert Leaf.objects.count() == len(HARMLESS)
@@ -121,7 +123,7 @@ def test_what_every_entry_has_is_not_taken_for_a_number():
         "numbers": [1, -2],
     }
     body = {"actor": {"id": "usr_1"}, "data": data, "type": "t"}
-    assert has_plain_numbers(canonical({"at": data["at"], "body": body, "v": 1}))
+    assert has_plain_numbers(canonical_event_bytes({"at": data["at"], "body": body, "v": 1}))
 
 
 @pytest.mark.django_db(transaction=True)
@@ -169,7 +171,7 @@ def test_what_the_sequencer_lets_in_every_verifier_reads(data, how):
         assert verifier.entry_of(entry) == said
         assert orjson.loads(entry) == said
     try:
-        is_ours = canonical(said) == entry
+        is_ours = canonical_event_bytes(said) == entry
     except (TypeError, ValueError):
         is_ours = False
     assert (flaw_of(entry) is None) == is_ours

@@ -5,13 +5,13 @@ from typing import Any, Final
 
 from catalog.models import ArtifactKind, ArtifactVersion
 from catalog.validation import check_fields
+from common.canonical import NotCanonical, canonical_bytes
 from deployments.clients.cluster import Workload
 from deployments.errors import TargetRefused
 from deployments.executors.kubernetes.images import ImagePlacement
 from deployments.executors.kubernetes.workloads.port import BoundWorkload, KnownModels, Versions
 from deployments.executors.port import DefiniteNo, Document
 from deployments.models import Target, WorkloadBinding
-from releases.canonical import NotCanonical, canonical_bytes
 
 SECURITY_CONTEXT: Final = frozenset(
     {

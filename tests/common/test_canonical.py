@@ -1,16 +1,24 @@
 """One document, one byte string."""
 
 import datetime as dt
+import enum
 import json
 import uuid
 from decimal import Decimal
 
+import orjson
 import pytest
-import rfc8785
 from hypothesis import given
 from hypothesis import strategies as st
 
-from releases.canonical import DEEPEST, LARGEST_INTEGER, NotCanonical, canonical_bytes, digest_of
+from common.canonical import (
+    DEEPEST,
+    LARGEST_INTEGER,
+    NotCanonical,
+    canonical_bytes,
+    canonical_event_bytes,
+    digest_of,
+)
 
 documents = st.recursive(
     st.none()
@@ -25,8 +33,42 @@ documents = st.recursive(
 
 
 @given(documents)
-def test_the_bytes_are_those_of_rfc_8785(document):
-    assert canonical_bytes(document) == rfc8785.dumps(document)
+def test_the_bytes_match_an_independent_encoder(document):
+    assert canonical_bytes(document) == orjson.dumps(document, option=orjson.OPT_SORT_KEYS)
+
+
+def test_the_strings_and_literals_of_rfc_8785_section_3_2_2():
+    document = json.loads(
+        r"""{"string": "\u20ac$\u000F\u000aA'\u0042\u0022\u005c\\\"\/", "literals": [null, true, false]}"""
+    )
+    expected = r"""{"literals":[null,true,false],"string":"€$\u000f\nA'B\"\\\\\"/"}""".encode()
+    assert canonical_bytes(document) == canonical_event_bytes(document) == expected
+
+
+def test_an_event_may_contain_tuples_uuids_and_enums():
+    event = {
+        "tuple": (1, ("a",)),
+        "uuid": uuid.UUID(int=1),
+        "enums": [enum.Enum("E", {"A": "a"}).A, enum.StrEnum("S", "B").B, enum.IntEnum("I", "C").C],
+    }
+    assert canonical_event_bytes(event) == (
+        b'{"enums":["a","b",1],"tuple":[1,["a"]],"uuid":"00000000-0000-0000-0000-000000000001"}'
+    )
+
+
+def test_nul_is_rejected_only_in_events():
+    assert canonical_bytes(["\x00"]) == rb'["\u0000"]'
+    with pytest.raises(NotCanonical, match=r"\$\[0\]: contains a NUL"):
+        canonical_event_bytes(["\x00"])
+
+
+def test_an_event_may_be_nested_more_deeply_than_a_document():
+    deep = b"[" * 254 + b"]" * 254
+    assert canonical_event_bytes(json.loads(deep)) == deep
+    endless = []
+    endless.append(endless)
+    with pytest.raises(NotCanonical, match="nested"):
+        canonical_event_bytes(endless)
 
 
 @given(documents)
