@@ -11,8 +11,8 @@ from catalog.errors import InvalidInput
 from catalog.models import User
 from catalog.permissions import PortalPermission, require_portal
 from catalog.protection.review import reviewed_action
+from common.canonical import NotCanonical, digest_of
 from releases.audit_events import ReleaseEvent
-from releases.canonical import NotCanonical, digest_of
 from releases.models import CustomKind
 from releases.parsers.custom import Custom, NoDefinition
 from releases.parsers.errors import EvidenceRejected
