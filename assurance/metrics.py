@@ -10,6 +10,8 @@ from django.conf import settings
 from django.db.models import Count
 from django.http import HttpRequest
 from django.utils import timezone
+from prometheus_client import CONTENT_TYPE_PLAIN_0_0_4, Metric, generate_latest
+from prometheus_client.registry import Collector
 
 from assurance.delivery.samples import delivered
 from assurance.sample import Sample
@@ -20,7 +22,7 @@ from audit.streaming.lag import lags
 from audit.streaming.models import Destination
 from audit.witness.cosigned import witnessed_size
 
-CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
+CONTENT_TYPE: Final = CONTENT_TYPE_PLAIN_0_0_4
 _BEARER: Final = "Bearer "
 
 
@@ -38,24 +40,27 @@ def may_read(request: HttpRequest) -> bool:
         return False
 
 
-def exposition(more: Iterable[Sample]) -> str:
+class _Gauges(Collector):
+    """Groups samples into one gauge per name."""
+
+    def __init__(self, samples: Iterable[Sample]) -> None:
+        self._samples = samples
+
+    def collect(self) -> Iterable[Metric]:
+        gauges: dict[str, Metric] = {}
+        for name, description, value, labels in self._samples:
+            gauge = gauges.setdefault(name, Metric(name, description, "gauge"))
+            gauge.add_sample(name, labels or {}, value)
+        return gauges.values()
+
+
+def exposition(more: Iterable[Sample]) -> bytes:
     """Return all of it, and then what the caller knows.
 
     Raises:
         DatabaseError: the database does not answer.
     """
-    lines: list[str] = []
-    said: set[str] = set()
-    for sample in chain(_samples(), more):
-        if sample.name not in said:
-            said.add(sample.name)
-            lines += [
-                f"# HELP {sample.name} {sample.meaning}",
-                f"# TYPE {sample.name} gauge",
-            ]
-        labels = f"{{{sample.labels}}}" if sample.labels else ""
-        lines.append(f"{sample.name}{labels} {sample.value:.15g}")
-    return "\n".join([*lines, ""])
+    return generate_latest(_Gauges(chain(_samples(), more)))
 
 
 def _samples() -> Iterator[Sample]:
@@ -66,10 +71,10 @@ def _samples() -> Iterator[Sample]:
         Alarm.objects.filter(lifted_at=None).values_list("kind").annotate(Count("pk")).order_by()
     )
     for kind in AlarmKind.values:
-        labels = f'kind="{kind}"'
+        labels = {"kind": kind}
         yield Sample("audit_alarms", "Open alarms.", open_ones.get(kind, 0), labels)
     for standing in WitnessStanding.objects.order_by("label"):
-        labels = f'witness="{label_value(standing.label)}"'
+        labels = {"witness": standing.label}
         yield Sample("audit_witness_size", "Entries a witness cosigned.", standing.size, labels)
         trouble = float(bool(standing.trouble))
         yield Sample("audit_witness_trouble", "1 if it did not cosign.", trouble, labels)
@@ -122,25 +127,15 @@ def _verified() -> Iterator[Sample]:
 def _streams() -> Iterator[Sample]:
     destinations = list(Destination.objects.all())
     behind = lags(destinations)
-    labelled = [(f'destination="{each.name}"', each, behind[each.pk]) for each in destinations]
-    # All values of a name in a row, as the format wants them.
-    for labels, _, lag in labelled:
+    for each in destinations:
+        labels, lag = {"destination": each.name}, behind[each.pk]
         about = "Signed entries that a destination has not acknowledged."
         yield Sample("audit_stream_behind_entries", about, lag.entries, labels)
-    for labels, _, lag in labelled:
-        about = "Age of the oldest of them."
-        yield Sample("audit_stream_behind_seconds", about, lag.seconds, labels)
-    for labels, _, lag in labelled:
+        yield Sample(
+            "audit_stream_behind_seconds", "Age of the oldest of them.", lag.seconds, labels
+        )
         about = "Entries that it refused for good."
         yield Sample("audit_stream_dead_letters", about, lag.dead_letters, labels)
-    for labels, each, _ in labelled:
         about = "Calls in a row that came to nothing."
         yield Sample("audit_stream_failures", about, each.failures, labels)
-    for labels, each, _ in labelled:
-        about = "1 if nothing is sent."
-        yield Sample("audit_stream_paused", about, float(each.is_paused), labels)
-
-
-def label_value(text: str) -> str:
-    """Return any text as it may stand between the quotes of a label."""
-    return text.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
+        yield Sample("audit_stream_paused", "1 if nothing is sent.", float(each.is_paused), labels)

@@ -4,9 +4,9 @@ from typing import NamedTuple
 
 
 class Sample(NamedTuple):
-    """One value; ``labels`` in the form ``name="value"``."""
+    """One value; ``labels`` maps label names to unescaped values."""
 
     name: str
     meaning: str
     value: float
-    labels: str = ""
+    labels: dict[str, str] | None = None

@@ -19,23 +19,23 @@ def delivered() -> Iterator[Sample]:
     open_ones = ChangeRequest.objects.filter(state__in=UNDER_WAY).values_list("state")
     counted = dict(open_ones.annotate(Count("pk")).order_by())
     for state in UNDER_WAY:
-        labels = f'state="{state}"'
+        labels = {"state": state}
         meaning = "Change requests that have not ended."
         yield Sample("gatehouse_change_requests", meaning, counted.get(state, 0), labels)
     ended = dict(Deployment.objects.values_list("state").annotate(Count("pk")).order_by())
     for result in DeploymentState.values:
-        labels = f'state="{result}"'
+        labels = {"state": result}
         yield Sample("gatehouse_deployments", "Deployments so far.", ended.get(result, 0), labels)
     found = dict(Finding.objects.open().values_list("severity").annotate(Count("pk")).order_by())
     for severity in Severity.values:
-        labels = f'severity="{severity}"'
+        labels = {"severity": severity}
         yield Sample("gatehouse_findings_open", "Open findings.", found.get(severity, 0), labels)
     models = Finding.objects.open().of_models().count()
     yield Sample("gatehouse_model_findings_open", "Open findings about models.", models)
     trained = RetrainingRequest.objects.open().values_list("state").annotate(Count("pk"))
     waiting = dict(trained.order_by())
     for stage in RETRAINING_UNDER_WAY:
-        labels = f'state="{stage}"'
+        labels = {"state": stage}
         meaning = "Models that are trained again."
         yield Sample("gatehouse_retrainings", meaning, waiting.get(stage, 0), labels)
     yield Sample("gatehouse_signals_open", "Signals that hold.", Signal.objects.open().count())

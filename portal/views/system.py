@@ -11,7 +11,7 @@ from django.http import Http404, HttpRequest, HttpResponse
 from django.views.decorators.cache import never_cache
 from django.views.decorators.http import require_safe
 
-from assurance.metrics import CONTENT_TYPE, exposition, label_value, may_read
+from assurance.metrics import CONTENT_TYPE, exposition, may_read
 from assurance.sample import Sample
 from catalog.permissions import administers
 from catalog.views.page import Page
@@ -69,7 +69,7 @@ def _samples() -> Iterator[Sample]:
         for part in _look_at(group).parts:
             values[part.name] = max(values.get(part.name, 0), _TROUBLE[part.how])
         for name, value in values.items():
-            labels = f'group="{label_value(group.title)}",part="{label_value(name)}"'
+            labels = {"group": group.title, "part": name}
             yield Sample(
                 "gatehouse_part_trouble", "0 works, 1 not known, 2 in trouble.", value, labels
             )

@@ -133,9 +133,9 @@ def test_the_metrics_say_what_the_page_says(world, client):
         project=world.project, address=address, created_by=world.oskar, failures=2
     )
     lines = client.get("/metrics").content.decode().splitlines()
-    assert 'gatehouse_part_trouble{group="Processes",part="Database"} 0' in lines
+    assert 'gatehouse_part_trouble{group="Processes",part="Database"} 0.0' in lines
     group = connections.GROUP.title
-    assert rf'gatehouse_part_trouble{{group="{group}",part="forge.example/a\"b"}} 2' in lines
+    assert rf'gatehouse_part_trouble{{group="{group}",part="forge.example/a\"b"}} 2.0' in lines
 
 
 def test_a_clock_that_is_set_back_lengthens_no_rest_but_a_wait_that_was_asked_for_holds(world):

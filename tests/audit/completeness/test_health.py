@@ -92,7 +92,8 @@ def metrics(client, **headers):
     assert answer.status_code == 200
     assert answer["content-type"].startswith("text/plain; version=0.0.4")
     lines = answer.content.decode().splitlines()
-    return dict(line.rsplit(" ", 1) for line in lines if not line.startswith("#"))
+    samples = (line.rsplit(" ", 1) for line in lines if not line.startswith("#"))
+    return {name: float(value) for name, value in samples}
 
 
 def test_the_numbers_are_in_the_format_of_prometheus(client, project):
@@ -103,14 +104,14 @@ def test_the_numbers_are_in_the_format_of_prometheus(client, project):
     raise_alarm(AlarmKind.WITNESS, "It holds 9.", about="w1")
     Halt.objects.all()
     found = metrics(client)
-    assert found["audit_tree_size"] == "0"
-    assert int(found["audit_pending"]) > 0
-    assert 0 <= float(found["audit_seal_lag_seconds"]) < 600
-    assert found["audit_last_verification_ok"] == "1"
-    assert found['audit_alarms{kind="witness"}'] == "1"
-    assert found['audit_alarms{kind="silence"}'] == "0"
-    assert found['audit_witness_size{witness="w\\"1"}'] == "5"
-    assert found["audit_halted"] == "0"
+    assert found["audit_tree_size"] == 0
+    assert found["audit_pending"] > 0
+    assert 0 <= found["audit_seal_lag_seconds"] < 600
+    assert found["audit_last_verification_ok"] == 1
+    assert found['audit_alarms{kind="witness"}'] == 1
+    assert found['audit_alarms{kind="silence"}'] == 0
+    assert found['audit_witness_size{witness="w\\"1"}'] == 5
+    assert found["audit_halted"] == 0
 
 
 def test_each_number_is_declared_once(client, project):

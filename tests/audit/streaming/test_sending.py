@@ -391,7 +391,7 @@ def test_the_lag_is_entries_and_the_age_of_the_oldest(
 def test_the_metrics_say_it(webhook, log, client):
     log.grow(4)
     text = client.get("/metrics").content.decode()
-    assert f'audit_stream_behind_entries{{destination="siem"}} {len(everything())}\n' in text
+    assert f'audit_stream_behind_entries{{destination="siem"}} {len(everything())}.0\n' in text
     for name in ("behind_seconds", "dead_letters", "failures", "paused"):
         assert f'audit_stream_{name}{{destination="siem"}}' in text
 
