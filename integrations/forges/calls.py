@@ -11,12 +11,12 @@ from urllib.parse import urlencode, urljoin, urlsplit
 import orjson
 
 from audit.outgoing import Answer, OutgoingError, send
+from common.rate_limits import rate_limit_wait
 from integrations.calling import Away, NotDone
 
 LARGEST: Final = 16 * 1024 * 1024
 """Bytes of one answer: a comparison comes with the files that changed, wanted or not."""
 _MOST_MOVES: Final = 3
-_A_MINUTE: Final = 60.0
 _MOVED: Final = frozenset({301, 302, 307, 308})
 _MISSING: Final = frozenset({404, 409, 410, 422})
 """GitHub answers 409 for an empty repository, and 422 for a commit that it does not have."""
@@ -83,7 +83,9 @@ class Calls:
     def _read(self, answer: Answer) -> Any:
         if answer.status in _MISSING:
             raise Missing(f"{self.forge} answered {answer.status}.")
-        wait = _asked_to_wait(answer)
+        wait = rate_limit_wait(
+            answer.status, answer.headers, answer.content, retry_after=answer.wait
+        )
         if wait is not None:
             until = datetime.fromtimestamp(time.time() + wait, UTC)
             hint = "" if self._has_token else " A token has a higher limit."
@@ -111,21 +113,3 @@ class Calls:
     @property
     def _has_token(self) -> bool:
         return bool({"authorization", "private-token"} & self.headers.keys())
-
-
-def _asked_to_wait(answer: Answer) -> float | None:
-    """Return for how many seconds the forge wants to be left alone, if its limit is reached.
-
-    docs.github.com, "Best practices for using the REST API": 403 or 429, with Retry-After, or with a
-    remainder of 0 and the time of its end, else for a minute. docs.gitlab.com, "User and IP rate limits":
-    429 with Retry-After, and the same headers without ``x-``.
-    """
-    if answer.status not in {HTTPStatus.FORBIDDEN, HTTPStatus.TOO_MANY_REQUESTS}:
-        return None
-    if answer.wait is not None:
-        return answer.wait
-    for prefix in ("x-ratelimit", "ratelimit"):
-        until = answer.headers.get(f"{prefix}-reset", "")
-        if answer.headers.get(f"{prefix}-remaining") == "0" and until.isdecimal():
-            return max(float(until[:12]) - time.time(), 1.0)
-    return _A_MINUTE if answer.status == HTTPStatus.TOO_MANY_REQUESTS else None

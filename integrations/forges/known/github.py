@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from audit.parts import part_of
+from common import github
 from integrations.forges.calls import Calls
 from integrations.forges.forge import (
     MOST_COMMITS,
@@ -36,18 +37,11 @@ class GitHub(Forge):
         host, path = parts_of(address)
         if len(path) != 2:  # noqa: PLR2004 -- owner and name
             return ""
-        scheme, _, name = host.partition("://")
-        is_hosted = name == "github.com" or name.endswith(".ghe.com")
-        api = f"{scheme}://api.{name}" if is_hosted else f"{host}/api/v3"
-        return f"{api}/repos/{'/'.join(path)}"
+        return f"{github.api_url(host)}/repos/{'/'.join(path)}"
 
     def headers(self, token: str) -> Mapping[str, str]:
         """Name the version of the interface that this was written for."""
-        return {
-            "accept": "application/vnd.github+json",
-            "x-github-api-version": "2022-11-28",
-            **({"authorization": f"Bearer {token}"} if token else {}),
-        }
+        return github.api_headers(token)
 
     def span(self, calls: Calls, base: str, head: str) -> Span:
         """Read the last pages: the newest commits stand there."""

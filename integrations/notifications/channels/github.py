@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from audit.outgoing import Answer, OutgoingRefused, check_url
 from catalog.errors import InvalidInput
+from common import github
 from integrations.calling import Refused, call, load_secret
 from integrations.notifications.channel import Channel
 from integrations.notifications.message import Message, page, shortened
@@ -85,9 +86,8 @@ def ask_github(
 ) -> Answer:
     """Post the body below the repository's address; without one, read what is there."""
     token = load_secret(CHANNEL.secret_ref(to))
-    headers = {"authorization": f"Bearer {token}", "accept": "application/vnd.github+json"}
     url, method = f"{to.address.rstrip('/')}{path}", "POST" if body else "GET"
-    return call(url, body, headers, method=method, final=final, hidden=[token])
+    return call(url, body, github.api_headers(token), method=method, final=final, hidden=[token])
 
 
 def status_of(request: ChangeRequest) -> dict[str, str]:

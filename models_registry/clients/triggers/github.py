@@ -11,6 +11,8 @@ from http import HTTPStatus
 from typing import Any, Final
 
 from audit.outgoing import Answer
+from common import github
+from common.rate_limits import rate_limit_wait
 from models_registry.clients.triggers.asking import Tool, link, text_of
 from models_registry.clients.triggers.port import (
     Begun,
@@ -25,13 +27,9 @@ from models_registry.clients.triggers.traces import from_when, names_other, whos
 from models_registry.models import TriggerKind
 
 PER_PAGE: Final = 50
-_VERSION: Final = "2022-11-28"
 _DETAILS: Final = "return_run_details"
 _GONE: Final = "GitHub shows the run no more: it was deleted, or the token may not see it."
 _WELL: Final = frozenset({"success", "neutral", "skipped"})
-_LIMITED: Final = frozenset({HTTPStatus.FORBIDDEN, HTTPStatus.TOO_MANY_REQUESTS})
-_AT_LEAST: Final = 60.0
-"""Seconds to wait where a limit names no time, as GitHub's page on rate limits asks."""
 
 
 class GitHubTrigger:
@@ -94,7 +92,9 @@ class _GitHub(Tool):
 
     def judge(self, answer: Answer, *fine: HTTPStatus) -> None:
         """Tell a limit from a refusal: nothing was done, and it says until when."""
-        wait = _limit(answer) if answer.status in _LIMITED else None
+        wait = rate_limit_wait(
+            answer.status, answer.headers, answer.content, retry_after=answer.wait
+        )
         if wait is not None:
             until = datetime.fromtimestamp(time.time() + wait, UTC)
             raise ToolAway(
@@ -104,23 +104,8 @@ class _GitHub(Tool):
         super().judge(answer, *fine)
 
 
-def _limit(answer: Answer) -> float | None:
-    """Return for how many seconds a limit holds; none where the answer speaks of none."""
-    if answer.wait is not None:
-        return answer.wait
-    reset = answer.headers.get("x-ratelimit-reset", "")
-    if answer.headers.get("x-ratelimit-remaining") == "0" and reset.isdecimal():
-        return max(int(reset[:12]) - time.time(), 0.0)
-    return _AT_LEAST if "rate limit" in text_of(answer).lower() else None
-
-
 def _tool(order: Order) -> Tool:
-    headers = {
-        "accept": "application/vnd.github+json",
-        "authorization": f"Bearer {order.secret}",
-        "x-github-api-version": _VERSION,
-    }
-    return _GitHub(GitHubTrigger.name, headers)
+    return _GitHub(GitHubTrigger.name, github.api_headers(order.secret))
 
 
 def _dispatch(tool: Tool, order: Order, *, details: bool) -> Answer:

@@ -5,14 +5,13 @@ characters and at most ten of them, a job waits for 30 days. The payload is ``de
 github.com/octokit/webhooks, where only action, repository and sender are certain to be there.
 """
 
-import time
 from collections.abc import Mapping
 from typing import Any, Final
 
-import jwt
 import orjson
 
 from audit.parts import part_of
+from common import github
 from integrations.calling import Away, Gone, call, document
 from integrations.deployment_gates.calls import check_address, check_signature, signature_of
 from integrations.deployment_gates.models import GateConnection, GateRequest
@@ -24,7 +23,6 @@ from integrations.notifications.message import shortened
 _LONGEST: Final = 1000
 _NOTHING_PENDING: Final = (404, 410, 422)
 """The run was deleted or cancelled, or a user has decided already."""
-_API: Final = {"accept": "application/vnd.github+json", "x-github-api-version": "2022-11-28"}
 
 
 class GitHub(System):
@@ -92,7 +90,7 @@ class GitHub(System):
         call(
             request.answer["url"],
             {"environment_name": request.named, **said},
-            {**_API, "authorization": f"Bearer {token}"},
+            github.api_headers(token),
             final=(400, 404, 422),
             gone=gone,
             hidden=[token],
@@ -104,12 +102,10 @@ def _installation_token(connection: GateConnection, request: GateRequest) -> str
     installation, repository = request.answer["installation"], request.answer["repository"]
     if not isinstance(installation, int):
         raise Gone("GitHub did not say by which installation of the App it asks.")
-    answer = call(
-        f"{connection.url}/app/installations/{installation}/access_tokens",
-        {"repository_ids": [repository], "permissions": {"deployments": "write"}},
-        {**_API, "authorization": f"Bearer {_signed(connection)}"},
-        final=(),
+    url, body = github.installation_token_request(
+        connection.url, installation, repository, deployments="write"
     )
+    answer = call(url, body, github.api_headers(_signed(connection)), final=())
     token: Any = document(answer).get("token")
     if not isinstance(token, str):
         raise Away("GitHub gave no token.")
@@ -117,11 +113,9 @@ def _installation_token(connection: GateConnection, request: GateRequest) -> str
 
 
 def _signed(connection: GateConnection) -> str:
-    now = int(time.time())
-    claims = {"iss": connection.account, "iat": now - 60, "exp": now + 540}
     try:
-        return jwt.encode(claims, load_credentials(connection), algorithm="RS256")
-    except (ValueError, TypeError, jwt.PyJWTError) as error:
+        return github.app_jwt(connection.account, load_credentials(connection))
+    except github.InvalidAppKey as error:
         raise Away(f"{connection.credentials} holds no private key of a GitHub App.") from error
 
 

@@ -1,0 +1,33 @@
+"""Recognizes the rate limit responses of GitHub, GitLab and Gitea.
+
+GitHub ("Rate limits for the REST API") responds with 403 or 429 and either Retry-After, or a remaining
+count of 0 and a reset time, or only a message. GitLab ("User and IP rate limits") responds with 429 and
+the same headers without the ``x-`` prefix.
+"""
+
+import time
+from collections.abc import Mapping
+from http import HTTPStatus
+from typing import Final
+
+DEFAULT_WAIT: Final = 60.0
+"""Seconds that GitHub asks clients to wait when the response gives no time."""
+
+
+def rate_limit_wait(
+    status: int, headers: Mapping[str, str], body: bytes, *, retry_after: float | None
+) -> float | None:
+    """Return the seconds to wait, or None if the response is not a rate limit.
+
+    Header names must be lowercase. ``retry_after`` is the parsed Retry-After header.
+    """
+    if status not in {HTTPStatus.FORBIDDEN, HTTPStatus.TOO_MANY_REQUESTS}:
+        return None
+    if retry_after is not None:
+        return retry_after
+    for prefix in ("x-ratelimit", "ratelimit"):
+        reset = headers.get(f"{prefix}-reset", "")
+        if headers.get(f"{prefix}-remaining") == "0" and reset.isdecimal():
+            return max(float(reset[:12]) - time.time(), 1.0)
+    is_limited = status == HTTPStatus.TOO_MANY_REQUESTS or b"rate limit" in body.lower()
+    return DEFAULT_WAIT if is_limited else None
