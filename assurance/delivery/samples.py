@@ -19,7 +19,7 @@ def delivered() -> Iterator[Sample]:
     open_ones = ChangeRequest.objects.filter(state__in=UNDER_WAY).values_list("state")
     counted = dict(open_ones.annotate(Count("pk")).order_by())
     for state in UNDER_WAY:
-        labels = {"state": state}
+        labels: dict[str, str] = {"state": state}
         meaning = "Change requests that have not ended."
         yield Sample("gatehouse_change_requests", meaning, counted.get(state, 0), labels)
     ended = dict(Deployment.objects.values_list("state").annotate(Count("pk")).order_by())
