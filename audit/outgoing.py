@@ -14,13 +14,13 @@ import time
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
-from email.utils import parsedate_to_datetime
 from typing import Any, Final, Self
 from urllib.parse import SplitResult, urlsplit
 
 import httpx
 from django.conf import settings
+
+from common.retries import parse_retry_after
 
 CONNECT_SECONDS = 5.0
 READ_SECONDS = 10.0
@@ -85,22 +85,9 @@ class Answer:
     """Whether ``content`` is all of the body."""
 
     @property
-    def retry_after(self) -> str:
-        """The header of that name; empty when there is none."""
-        return self.headers.get("retry-after", "")
-
-    @property
     def wait(self) -> float | None:
         """The seconds that Retry-After asks for (RFC 9110, 10.2.3): a number or a date; none without it."""
-        said = self.retry_after
-        if said.isascii() and said.isdecimal():
-            return float(said[:9])
-        try:
-            moment = parsedate_to_datetime(said)
-        except ValueError:
-            return None
-        moment = moment if moment.tzinfo else moment.replace(tzinfo=UTC)
-        return max((moment - datetime.now(UTC)).total_seconds(), 0.0)
+        return parse_retry_after(self.headers.get("retry-after", ""))
 
     @property
     def text(self) -> str:

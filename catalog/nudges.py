@@ -17,7 +17,7 @@ from django.db import transaction
 from kombu import pools
 from kombu.exceptions import OperationalError
 
-from catalog.absence import Absence
+from common.circuit_breaker import CircuitBreaker
 
 REEVALUATE_PROJECT = "releases.reevaluate_project"
 
@@ -28,7 +28,7 @@ TIMER_TTL: Final = timedelta(minutes=1)
 
 log = structlog.get_logger(__name__)
 
-_absence: Final = Absence()
+_breaker: Final = CircuitBreaker()
 _is_silent: ContextVar[bool] = ContextVar("nudges_are_silent", default=False)
 
 
@@ -61,14 +61,14 @@ def nudge_at(task: str, key: int, at: datetime) -> None:
 def _send(task: str, key: int, expires: int | datetime | None, eta: datetime | None = None) -> None:
     if _is_silent.get():
         return
-    if _absence.is_presumed:
+    if _breaker.is_open:
         log.warning("nudge_lost", task=task, key=key)
         return
     try:
         with _producers().acquire(block=True, timeout=PATIENCE) as producer:
             current_app.send_task(task, args=[key], expires=expires, eta=eta, producer=producer)
     except OperationalError:
-        _absence.note()
+        _breaker.record_failure()
         log.warning("nudge_lost", task=task, key=key)
 
 

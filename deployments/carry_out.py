@@ -13,6 +13,7 @@ import structlog
 from celery.exceptions import SoftTimeLimitExceeded
 from django.db import DatabaseError, InterfaceError
 
+from common.leases import LeaseLost
 from deployments.actions.begin_putting_back import begin_putting_back
 from deployments.actions.claim import claim
 from deployments.actions.come_back_later import come_back_later
@@ -24,7 +25,6 @@ from deployments.actions.wait_for_word import wait_for_word
 from deployments.executors.port import DefiniteNo, Done, Later, NoAnswer, Waits
 from deployments.executors.registry import executor_of
 from deployments.executors.work import (
-    LeaseLost,
     MayNotGoOn,
     OutcomeUnknown,
     StoppedByFreeze,

@@ -26,9 +26,8 @@ def dry_run(number: int) -> None:
     change_request = take_up_dry_run(number)
     if change_request is None:
         return
-    asked_about = change_request.dry_run["target"]
     result, sentence = _ask(change_request)
-    note_dry_run(number, asked_about=asked_about, result=result, sentence=sentence)
+    note_dry_run(change_request, result=result, sentence=sentence)
 
 
 def _ask(change_request: ChangeRequest) -> tuple[DryRunResult, str]:

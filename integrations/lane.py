@@ -1,6 +1,5 @@
 """Another system that one worker at a time calls, and that is left alone when it does not answer."""
 
-import secrets
 from datetime import timedelta
 from typing import Final, Self
 
@@ -8,6 +7,8 @@ from django.db import models, transaction
 from django.db.models import Q
 from django.utils import timezone
 
+from common.leases import Lease, unleased
+from common.retries import backoff, jitter
 from integrations.calling import Away
 
 LEASE: Final = timedelta(seconds=120)
@@ -35,7 +36,7 @@ class Lane(models.Model):
     @classmethod
     def free(cls) -> Q:
         """Return the condition that nobody is busy with it."""
-        return Q(lease_until=None) | Q(lease_until__lte=timezone.now())
+        return unleased(timezone.now())
 
     @classmethod
     def rested(cls) -> Q:
@@ -52,20 +53,16 @@ class Lane(models.Model):
         rows = cls._default_manager.select_for_update(skip_locked=True, of=("self",))
         found = rows.filter(cls.free(), pk=pk).first()
         if found is not None:
-            found.lease_until = timezone.now() + LEASE
-            found.save(update_fields=["lease_until"])
+            Lease(found, LEASE, holder_field=None).acquire()
         return found
 
     def give_back(self, trouble: Away | None = None) -> None:
         """Give the lease back; after trouble, leave the system alone for a while that grows."""
-        self.lease_until = None
-        if trouble is None:
-            self.failures, self.trouble = 0, ""
-            self.not_before = timezone.now() + REST
-        else:
-            self.failures += 1
-            longest = min(LONGEST_PAUSE, 2.0 ** min(self.failures, 10))
-            pause = trouble.wait or secrets.SystemRandom().uniform(longest / 2, longest)
-            self.trouble = trouble.sentence
-            self.not_before = timezone.now() + timedelta(seconds=pause)
-        self.save(update_fields=["failures", "trouble", "not_before", "lease_until"])
+        failures, message, delay = 0, "", REST
+        if trouble is not None:
+            failures, message = self.failures + 1, trouble.sentence
+            seconds = trouble.wait or jitter(backoff(failures, initial=2, maximum=LONGEST_PAUSE))
+            delay = timedelta(seconds=seconds)
+        Lease(self, LEASE, holder_field=None).release(
+            failures=failures, trouble=message, not_before=timezone.now() + delay
+        )

@@ -21,12 +21,6 @@ class RegistryPaused(WrongMoment):
     code = "registry_paused"
 
 
-class LeaseLost(WrongMoment):
-    """Another worker took the registry over meanwhile; what this one saw is old."""
-
-    code = "lease_lost"
-
-
 class UnknownWebhook(NotFound):
     """No registry takes webhooks at this address."""
 

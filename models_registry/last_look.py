@@ -7,6 +7,7 @@ from typing import Final
 
 from django.utils import timezone
 
+from common.leases import LeaseLost
 from models_registry.actions.confirm_version import (
     claim_look,
     give_up_look,
@@ -40,11 +41,11 @@ def _confirm(version: ModelVersion) -> bool:
     if claimed is None:
         return False
     try:
-        mismatch = _look(connect(claimed.model.registry), claimed)
+        settle_look(claimed, _look(connect(claimed.model.registry), claimed))
     except RegistryError:
         give_up_look(claimed)
-    else:
-        settle_look(claimed, mismatch)
+    except LeaseLost:
+        return False
     return True
 
 

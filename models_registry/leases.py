@@ -1,9 +1,16 @@
 """One worker at a time reads a registry, and what an earlier one saw is not written over what it sees."""
 
-from django.utils import timezone
+from datetime import timedelta
 
-from models_registry.errors import LeaseLost
+from django.conf import settings
+
+from common.leases import Lease
 from models_registry.models import Registry, Sync
+
+
+def sync_lease(sync: Sync) -> Lease[Sync]:
+    """Return the lease that the loaded row records."""
+    return Lease(sync, timedelta(seconds=settings.MODELS_LEASE_SECONDS))
 
 
 def leased_sync(registry: Registry, holder: str) -> Sync:
@@ -12,14 +19,4 @@ def leased_sync(registry: Registry, holder: str) -> Sync:
     Raises:
         LeaseLost: another worker does.
     """
-    sync = Sync.objects.select_for_update(no_key=True).get(pk=registry.pk)
-    if sync.lease_holder != holder or sync.lease_until is None:
-        raise LeaseLost(
-            f"The registry {registry} is read by {sync.lease_holder or 'nobody'} now, not by {holder}."
-        )
-    return sync
-
-
-def is_free(sync: Sync) -> bool:
-    """Return whether nobody holds the lease."""
-    return sync.lease_until is None or sync.lease_until <= timezone.now()
+    return sync_lease(Sync(pk=registry.pk, lease_holder=holder)).lock()

@@ -10,6 +10,7 @@ from django.utils import timezone
 
 from audit.webhooks import SecretUnreadable
 from catalog.secrets.store import read_secret
+from common.leases import LeaseLost
 from models_registry.actions import carry_out_retraining as steps
 from models_registry.clients.secrets import trigger_ref
 from models_registry.clients.triggers.port import (
@@ -22,7 +23,6 @@ from models_registry.clients.triggers.port import (
     Trigger,
 )
 from models_registry.clients.triggers.registry import TOOLS
-from models_registry.errors import LeaseLost
 from models_registry.models import RetrainingRequest
 from models_registry.work import holder_name
 

@@ -7,7 +7,8 @@ from catalog.errors import InvalidInput
 from catalog.models import Project, User
 from catalog.permissions import Permission, allowed, check_in_use, require
 from catalog.validation import check_text
-from models_registry.errors import LeaseLost, NotNow
+from common.leases import LeaseLost
+from models_registry.errors import NotNow
 from models_registry.models import RetrainingRequest
 from models_registry.states import RetrainingState, RetrainingVerb, after
 

@@ -6,13 +6,13 @@ import socket
 import time
 from collections.abc import Callable
 from typing import Protocol, cast
-from uuid import uuid4
 
 from django.conf import settings
 from django.core.cache import cache
 from django.utils.module_loading import import_string
 
 from catalog.models import Bar, User, the_portal
+from common.leases import LeaseLost, unique_holder
 from models_registry.actions import carry_out_alias_order, lease
 from models_registry.actions.complete_version import (
     NOTHING_LOGGED,
@@ -33,7 +33,6 @@ from models_registry.clients.port import (
 )
 from models_registry.clients.secrets import load_registry_secret
 from models_registry.digesting import FilesRead, read_files, without_files
-from models_registry.errors import LeaseLost
 from models_registry.identity import difference, name_now
 from models_registry.models import AliasOrder, Hint, ModelVersion, Registry, SyncResult
 from models_registry.queue import nudge_files, nudge_hints
@@ -69,7 +68,7 @@ def connect(registry: Registry) -> ModelRegistry:
 
 def holder_name() -> str:
     """Return a name for this worker's lease that no other run has."""
-    return f"{socket.gethostname()[:60]}/{os.getpid()}#{uuid4().hex[:12]}"
+    return unique_holder(f"{socket.gethostname()[:60]}/{os.getpid()}")
 
 
 def sync(registry_id: int, *, every_answer: bool = False, tell: Tell = in_silence) -> bool:
@@ -192,6 +191,8 @@ def read_waiting_files(
             return completed
         except RegistryRefused as error:
             postpone_version(version, error.sentence)
+        except LeaseLost:
+            continue
         tell()
     return completed
 

@@ -8,11 +8,11 @@ from django.core.cache.backends.redis import RedisCache, RedisCacheClient
 from django.utils.functional import cached_property
 from redis.exceptions import RedisError
 
-from catalog.absence import Absence
+from common.circuit_breaker import CircuitBreaker
 
 log = structlog.get_logger(__name__)
 
-_absence: Final = Absence()
+_breaker: Final = CircuitBreaker()
 
 TRIES: Final = "allauth:rl:"
 """How the keys begin under which the sign-in counts tries (allauth.core.internal.ratelimit)."""
@@ -73,11 +73,11 @@ class ForgivingRedisCache(RedisCache):
         return bool(self._asked("delete", key, version, otherwise=False))
 
     def _asked(self, method: str, *arguments: Any, otherwise: Any) -> Any:
-        if not _absence.is_presumed:
+        if not _breaker.is_open:
             try:
                 return getattr(super(), method)(*arguments)
             except RedisError:
-                _absence.note()
+                _breaker.record_failure()
                 log.warning("cache_unavailable")
         if str(arguments[0]).startswith(TRIES):
             return getattr(self._tries, method)(*arguments)

@@ -1,7 +1,6 @@
 """Build a pack: take the lease, assemble it from one snapshot, keep it, say so in the log."""
 
 import hashlib
-import secrets
 import tempfile
 from datetime import timedelta
 from pathlib import Path
@@ -18,7 +17,7 @@ from django.utils import timezone
 from assurance.audit_events import PackEvent
 from assurance.packs.contents import Assembly, Built
 from assurance.packs.erasure import remove_file
-from assurance.packs.errors import CannotBuild, LeaseLost, NotSealedYet, PackNotAllowed
+from assurance.packs.errors import CannotBuild, NotSealedYet, PackNotAllowed
 from assurance.packs.models import Pack, PackState
 from assurance.packs.progress import LEASE, Progress
 from assurance.packs.request import ensure_may_have
@@ -29,6 +28,7 @@ from audit.privacy.models import Erasure
 from audit.record import record
 from audit.the_log import TheLog, the_watcher
 from catalog.log_readers import reach_of
+from common.leases import Lease, LeaseLost, unique_holder
 
 PATIENCE: Final = timedelta(minutes=10)
 """How long a pack waits for the log to be signed as far as its request."""
@@ -65,10 +65,7 @@ def claim(pack_id: int, *, worker: str) -> Pack | None:
     pack = Pack.objects.forgotten().select_for_update(skip_locked=True).filter(pk=pack_id).first()
     if pack is None:
         return None
-    pack.state = PackState.BUILDING
-    pack.lease_holder = f"{worker[:100]}#{secrets.token_hex(6)}"
-    pack.lease_until = timezone.now() + LEASE
-    pack.save(update_fields=["state", "lease_holder", "lease_until"])
+    Lease(pack, LEASE).acquire(unique_holder(worker), state=PackState.BUILDING)
     return pack
 
 
@@ -80,7 +77,7 @@ def _build(pack: Pack) -> Pack:
     Path(settings.PACK_SCRATCH).mkdir(mode=0o750, parents=True, exist_ok=True)
     with tempfile.TemporaryFile(dir=settings.PACK_SCRATCH) as out, snapshot() as seen:
         erasures = seen.one(_ERASURES, {})
-        built = Assembly(pack, seen, key, Progress(pack, pack.lease_holder)).write(out)
+        built = Assembly(pack, seen, key, Progress(pack)).write(out)
         pack.sha256 = built.sha256
         _keep(out, pack.stored_name)
     try:
@@ -99,7 +96,7 @@ def _keep(out: IO[bytes], name: str) -> None:
 
 @transaction.atomic(durable=True)
 def _finish(pack: Pack, built: Built, erasures: int) -> Pack:
-    pack = _still_mine(pack)
+    pack = Lease(pack, LEASE).lock()
     if Erasure.objects.filter(erased_at__isnull=False).count() != erasures:
         raise NotSealedYet(
             "Somebody's personal data was erased while the pack was built. It is built again without it."
@@ -127,7 +124,7 @@ def _finish(pack: Pack, built: Built, erasures: int) -> Pack:
 @transaction.atomic(durable=True)
 def fail(pack: Pack, why: str) -> Pack:
     """Write down why there will be no such pack."""
-    pack = _still_mine(pack)
+    pack = Lease(pack, LEASE).lock()
     pack.state = PackState.FAILED
     pack.reason = why
     pack.finished_at = timezone.now()
@@ -139,17 +136,9 @@ def fail(pack: Pack, why: str) -> Pack:
 def _wait_or_fail(pack: Pack, error: NotSealedYet) -> Pack:
     if timezone.now() - pack.created_at > PATIENCE:
         return fail(pack, str(error))
-    mine = Pack.objects.filter(pk=pack.pk, lease_holder=pack.lease_holder)
-    mine.update(state=PackState.WAITING, reason=str(error), lease_until=None)
+    Lease(pack, LEASE).release(state=PackState.WAITING, reason=str(error))
     pack.refresh_from_db()
     return pack
-
-
-def _still_mine(pack: Pack) -> Pack:
-    locked = Pack.objects.select_for_update(of=("self",)).get(pk=pack.pk)
-    if locked.lease_holder != pack.lease_holder:
-        raise LeaseLost(f"Another worker builds the {pack}.")
-    return locked
 
 
 @transaction.atomic(durable=True)

@@ -38,7 +38,3 @@ class CannotBuild(Exception):
 
 class NotSealedYet(CannotBuild):
     """What the pack is asked for is not under a signed checkpoint yet. Trying again may help."""
-
-
-class LeaseLost(Exception):
-    """Another worker builds the pack now."""

@@ -4,10 +4,8 @@ import time
 from datetime import timedelta
 from typing import Any, Final
 
-from django.utils import timezone
-
-from assurance.packs.errors import LeaseLost
 from assurance.packs.models import Pack
+from common.leases import Lease
 
 LEASE: Final = timedelta(seconds=60)
 _EVERY: Final = 0.5
@@ -17,8 +15,8 @@ _EVERY: Final = 0.5
 class Progress:
     """The steps of one build. Nothing here is in the transaction that the pack is read in."""
 
-    def __init__(self, pack: Pack, holder: str) -> None:
-        self._pack, self._holder = pack, holder
+    def __init__(self, pack: Pack) -> None:
+        self._lease = Lease(pack, LEASE)
         self._steps: list[dict[str, Any]] = []
         self._written = 0.0
 
@@ -44,7 +42,5 @@ class Progress:
             self._steps[-1]["done"] = self._steps[-1]["total"]
 
     def _write(self) -> None:
-        mine = Pack.objects.filter(pk=self._pack.pk, lease_holder=self._holder)
-        if not mine.update(steps=self._steps, lease_until=timezone.now() + LEASE):
-            raise LeaseLost(f"Another worker builds the {self._pack}.")
+        self._lease.renew(steps=self._steps)
         self._written = time.monotonic()

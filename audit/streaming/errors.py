@@ -56,7 +56,3 @@ class NotDelivered(DeliveryError):
 
 class RecordsRefused(DeliveryError):
     """The destination took the call and refuses these very records."""
-
-
-class LeaseLost(Exception):
-    """Another streamer sends to the destination now."""

@@ -8,6 +8,8 @@ from django.db import models
 from django.db.models import F, Q
 from django.utils import timezone
 
+from common.leases import unleased
+
 if TYPE_CHECKING:
     from datetime import datetime
 
@@ -57,7 +59,7 @@ class DestinationQuerySet(models.QuerySet["Destination"]):
     def due(self, now: "datetime") -> "DestinationQuerySet":
         """Return those that may be called now and that nobody is busy with."""
         return self.filter(
-            Q(lease_until=None) | Q(lease_until__lte=now),
+            unleased(now),
             Q(not_before=None) | Q(not_before__lte=now) | Q(test_asked_at__isnull=False),
         ).order_by("pk")
 

@@ -4,7 +4,6 @@ The cursor moves only after the destination acknowledged. Whoever dies between t
 where it was: the next one sends the same batch, under the same ids (at least once).
 """
 
-import secrets
 from datetime import timedelta
 from typing import Any, Final
 
@@ -16,7 +15,7 @@ from audit.audit_events import StreamEvent
 from audit.models import Event
 from audit.record import record
 from audit.streaming.batches import batch_of, enclosed, end_of_batch, present_log
-from audit.streaming.errors import LeaseLost, NotDelivered, RecordsRefused
+from audit.streaming.errors import NotDelivered, RecordsRefused
 from audit.streaming.models import DeadLetter, Destination, DestinationKind
 from audit.streaming.records import Batch, test_record
 from audit.streaming.transports.file import JsonLines
@@ -24,6 +23,8 @@ from audit.streaming.transports.port import Transport
 from audit.streaming.transports.syslog import SyslogOverTls
 from audit.streaming.transports.webhook import Webhook
 from audit.the_log import the_watcher
+from common.leases import Lease, LeaseLost, unique_holder
+from common.retries import backoff, jitter
 
 LEASE: Final = timedelta(seconds=90)
 """Longer than any batch takes: connecting, writing and reading each have their few seconds."""
@@ -85,9 +86,7 @@ def claim(destination_id: int, *, worker: str) -> Destination | None:
     claimed = due.filter(pk=destination_id).first()
     if claimed is None:
         return None
-    claimed.lease_holder = f"{worker[:100]}#{secrets.token_hex(6)}"
-    claimed.lease_until = timezone.now() + LEASE
-    claimed.save(update_fields=["lease_holder", "lease_until"])
+    Lease(claimed, LEASE).acquire(unique_holder(worker))
     return claimed
 
 
@@ -95,7 +94,7 @@ class Turn:
     """One streamer's time with one destination. No transaction is open while anything is sent."""
 
     def __init__(self, destination: Destination) -> None:
-        self._holder = destination.lease_holder
+        self._lease = Lease(destination, LEASE)
         self._at = destination
 
     def step(self) -> bool:
@@ -118,7 +117,7 @@ class Turn:
 
     def release(self) -> None:
         """Give the lease back."""
-        self._mine().update(lease_holder="", lease_until=None)
+        self._lease.release()
 
     # ── the log ──────────────────────────────────────────────────────────────────────────────────
 
@@ -179,7 +178,7 @@ class Turn:
     @transaction.atomic(durable=True)
     def _give_up(self, index: int, reason: str) -> None:
         """Put the record at the cursor aside and go on behind it; stand still if it was one of many."""
-        at = self._lock()
+        at = self._lease.lock()
         event = Event.objects.filter(leaf__idx=index).first()
         kind = event.type if event else ""
         # What tells of a refusal may be refused as well: to tell of that would have no end.
@@ -291,30 +290,17 @@ class Turn:
             "delivered_at": timezone.now(),
         }
 
-    def _mine(self) -> Any:
-        return Destination.objects.filter(pk=self._at.pk, lease_holder=self._holder)
-
     def _renew(self) -> None:
         """Keep the lease, and see what administrators changed since."""
-        if not self._mine().update(lease_until=timezone.now() + LEASE):
-            raise LeaseLost
+        self._lease.renew()
         self._at = Destination.objects.get(pk=self._at.pk)
 
-    def _lock(self) -> Destination:
-        found: Destination | None = self._mine().select_for_update().first()
-        if found is None:
-            raise LeaseLost
-        return found
-
     def _write(self, **changes: Any) -> None:
-        if not self._mine().update(**changes):
-            raise LeaseLost
+        self._lease.update(**changes)
         for name, value in changes.items():
             setattr(self._at, name, value)
 
 
 def pause_after(failures: int) -> float:
     """Return the seconds to wait after so many failures in a row."""
-    longest = min(LONGEST_PAUSE, FIRST_PAUSE * 2 ** min(failures - 1, 16))
-    # By chance, so that those who failed together do not come back together.
-    return secrets.SystemRandom().uniform(longest / 2, longest)
+    return jitter(backoff(failures, initial=FIRST_PAUSE, maximum=LONGEST_PAUSE))

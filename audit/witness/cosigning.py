@@ -35,6 +35,7 @@ from audit.witness.client import (
 )
 from audit.witness.clocks import compare_clocks
 from audit.witness.trust import log_directory
+from common.retries import backoff
 
 LONGEST_PAUSE: Final = 300.0
 """Seconds until a witness that does not cosign is asked again, at most; the first pause is a second."""
@@ -48,7 +49,7 @@ Outcome = list[Cosignature] | WitnessError | OutgoingError | OSError
 @dataclass
 class _Pause:
     until: float = 0.0
-    seconds: float = 1.0
+    failures: int = 0
 
 
 @dataclass
@@ -121,8 +122,8 @@ class Cosigning:
             )
             return 1
         pause = self._pause_of(witness)
-        pause.until = self.clock() + pause.seconds
-        pause.seconds = min(2 * pause.seconds, LONGEST_PAUSE)
+        pause.failures += 1
+        pause.until = self.clock() + backoff(pause.failures, initial=1, maximum=LONGEST_PAUSE)
         sentence = str(getattr(outcome, "sentence", outcome))
         log.warning(sentence)
         _note_trouble(witness, sentence)

@@ -1,6 +1,5 @@
 """Take up a change request that waits to be carried out, or one whose worker fell silent."""
 
-import secrets
 from datetime import timedelta
 
 from django.db import transaction
@@ -9,9 +8,10 @@ from django.utils import timezone
 from audit.completeness.restores import why_nothing_begins
 from audit.record import record
 from catalog.models import Environment, the_portal
+from common.leases import unique_holder
 from deployments.audit_events import DeploymentEvent
 from deployments.executors.registry import executor_of
-from deployments.executors.work import Work, lease_end
+from deployments.executors.work import Work, deployment_lease, lease_end
 from deployments.models import Deployment, DeploymentState, DeploymentStep, Target
 from deployments.pipeline_runs import end_unreported_run, is_deployed_manually
 from deployments.queue import nudge, nudge_next
@@ -37,7 +37,7 @@ def claim(number: int, *, worker: str) -> Work | None:
     change_request = lock_for_start(number)
     if change_request is None:
         return None
-    holder = f"{worker[:100]}#{secrets.token_hex(6)}"
+    holder = unique_holder(worker)
     busy = Deployment.objects.unfinished().filter(environment=change_request.environment).first()
     if busy is not None:
         # What a backup was in the middle of may have ended long ago, and newer work may run there.
@@ -142,10 +142,7 @@ def _take_over(deployment: Deployment, change_request: ChangeRequest, holder: st
     silent = deployment.worker
     deployment.change_request = change_request
     deployment.environment = change_request.environment
-    deployment.lease_holder = holder
-    deployment.lease_until = lease_end()
-    deployment.try_again_at = None
-    deployment.save(update_fields=["lease_holder", "lease_until", "try_again_at"])
+    deployment_lease(deployment).acquire(holder, try_again_at=None)
     if silent:
         record(
             DeploymentEvent.TAKEN_OVER,

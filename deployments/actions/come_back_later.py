@@ -6,7 +6,7 @@ from django.db import transaction
 from django.utils import timezone
 
 from catalog.nudges import nudge_at
-from deployments.executors.work import Work
+from deployments.executors.work import Work, deployment_lease
 from deployments.models import Deployment
 from deployments.queue import nudge
 from releases.queue import CARRY_OUT
@@ -21,11 +21,7 @@ def come_back_later(work: Work, at: datetime) -> None:
     """
     rows = Deployment.objects.select_for_update(of=("self",), no_key=True)
     deployment = work.still_leased(rows.get(pk=work.deployment.pk))
-    deployment.lease_holder = ""
-    deployment.lease_until = timezone.now()
-    deployment.try_again_at = at
-    deployment.tries = 0
-    deployment.save(update_fields=["lease_holder", "lease_until", "try_again_at", "tries"])
+    deployment_lease(deployment).release(timezone.now(), try_again_at=at, tries=0)
     nudge_at(CARRY_OUT, deployment.change_request_id, at)
 
 

@@ -3,7 +3,8 @@
 from django.db import transaction
 from django.utils import timezone
 
-from deployments.executors.work import LeaseLost, Work
+from common.leases import LeaseLost
+from deployments.executors.work import Work, deployment_lease
 from deployments.models import Deployment
 from deployments.queue import nudge
 
@@ -18,7 +19,5 @@ def let_go(work: Work) -> None:
         work.still_leased(deployment)
     except LeaseLost:
         return
-    deployment.lease_holder = ""
-    deployment.lease_until = timezone.now()
-    deployment.save(update_fields=["lease_holder", "lease_until"])
+    deployment_lease(deployment).release(timezone.now())
     nudge(deployment.change_request_id)

@@ -8,9 +8,10 @@ from django.utils import timezone
 
 from audit.record import record
 from catalog.models import the_portal
+from common.retries import backoff
 from deployments import endings
 from deployments.audit_events import DeploymentEvent
-from deployments.executors.work import Work, plain
+from deployments.executors.work import Work, deployment_lease, plain
 from deployments.models import Deployment
 
 LONGEST_PAUSE = timedelta(minutes=2)
@@ -38,10 +39,8 @@ def note_no_answer(work: Work, *, why: str) -> None:
     if _is_hopeless(deployment, now):
         endings.give_up(deployment, why=_last_word(deployment, why))
         return
-    deployment.lease_holder = ""
-    deployment.lease_until = now
-    deployment.try_again_at = now + pause_after(deployment.tries)
-    deployment.save()
+    retry_at = now + pause_after(deployment.tries)
+    deployment_lease(deployment).release(now, tries=deployment.tries, try_again_at=retry_at)
 
 
 def _is_hopeless(deployment: Deployment, now: datetime) -> bool:
@@ -60,8 +59,8 @@ def _is_hopeless(deployment: Deployment, now: datetime) -> bool:
 
 def pause_after(tries: int) -> timedelta:
     """Return how long to leave the target alone after so many tries in a row."""
-    first = timedelta(seconds=settings.CARRY_OUT_RETRY_SECONDS)
-    return min(first * (1 << min(tries - 1, 16)), LONGEST_PAUSE)
+    initial, maximum = settings.CARRY_OUT_RETRY_SECONDS, LONGEST_PAUSE.total_seconds()
+    return timedelta(seconds=backoff(tries, initial=initial, maximum=maximum))
 
 
 def _last_word(deployment: Deployment, why: str) -> str:

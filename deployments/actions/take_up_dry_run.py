@@ -5,6 +5,7 @@ from datetime import timedelta
 from django.db import transaction
 from django.utils import timezone
 
+from common.leases import Lease
 from releases.locking import lock_change_request
 from releases.models import ChangeRequest
 from releases.states import OPEN
@@ -20,6 +21,5 @@ def take_up_dry_run(number: int) -> ChangeRequest | None:
     due, now = change_request.dry_run_due_at, timezone.now()
     if change_request.state not in OPEN or due is None or due > now:
         return None
-    change_request.dry_run_due_at = now + LEASE
-    change_request.save(update_fields=["dry_run_due_at"])
+    Lease(change_request, LEASE, expiry_field="dry_run_due_at", holder_field=None).acquire()
     return change_request

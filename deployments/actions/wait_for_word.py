@@ -6,7 +6,7 @@ from django.utils import timezone
 from audit.record import record
 from catalog.models import the_portal
 from deployments.audit_events import DeploymentEvent
-from deployments.executors.work import Work
+from deployments.executors.work import Work, deployment_lease
 from deployments.models import Deployment, DeploymentState, StepState, StepVerb
 
 
@@ -20,11 +20,7 @@ def wait_for_word(work: Work) -> None:
     deployment = Deployment.objects.lock_with_request(work.deployment.pk)
     work.still_leased(deployment)
     now = timezone.now()
-    deployment.state = DeploymentState.WAITING
-    deployment.lease_holder = ""
-    deployment.lease_until = now
-    deployment.tries = 0
-    deployment.save()
+    deployment_lease(deployment).release(now, state=DeploymentState.WAITING, tries=0)
     deployment.steps.filter(verb=StepVerb.ATTEST).update(
         state=StepState.RUNNING,
         started_at=now,

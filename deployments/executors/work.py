@@ -18,6 +18,7 @@ from django.utils import timezone
 from audit.names import EventName
 from audit.record import record
 from catalog.models import ArtifactVersion, the_portal
+from common.leases import Lease, LeaseLost
 from deployments.models import (
     Deployment,
     DeploymentState,
@@ -56,10 +57,6 @@ class Suspended(Exception):
         self.resume_at = resume_at
 
 
-class LeaseLost(Exception):
-    """Another worker took the deployment over, or somebody brought it to an end."""
-
-
 class MayNotGoOn(Exception):
     """It may not arrive any more, such as a release that was found to be bad: what ran before is put back."""
 
@@ -79,6 +76,11 @@ class OutcomeUnknown(Exception):
 def lease_end() -> datetime:
     """Return until when a lease that is given now holds."""
     return timezone.now() + timedelta(seconds=settings.CARRY_OUT_LEASE_SECONDS)
+
+
+def deployment_lease(deployment: Deployment) -> Lease[Deployment]:
+    """Return the lease that the loaded row records."""
+    return Lease(deployment, timedelta(seconds=settings.CARRY_OUT_LEASE_SECONDS))
 
 
 def poll_interval(waited: timedelta) -> timedelta:
@@ -166,8 +168,7 @@ class Work:
             rows = Deployment.objects.select_for_update(of=("self",), no_key=True)
             deployment = self.still_leased(rows.get(pk=self.deployment.pk))
             deployment.change_request = self.change_request
-            deployment.lease_until = lease_end()
-            deployment.save(update_fields=["lease_until"])
+            deployment_lease(deployment).renew()
             yield deployment
         self._kept = time.monotonic()
 

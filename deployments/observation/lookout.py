@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final
 
+from common.retries import backoff
 from deployments.clients.cluster import ClusterError, WorkloadMissing
 from deployments.clients.watching import POD, Forgotten, WatchedCluster
 from deployments.observation.mirror import Mirror
@@ -68,11 +69,15 @@ class Lookout:
         self.stopping.set()
 
     def _follow(self, kind: str) -> None:
-        pause = self.pace.first_pause
+        failures = 0
         while not self.stopping.is_set():
+            failures += 1
+            pause = backoff(
+                failures, initial=self.pace.first_pause, maximum=self.pace.longest_pause
+            )
             try:
                 self._list_and_watch(kind)
-                pause = self.pace.first_pause
+                failures = 0
                 continue
             except Forgotten:
                 # Listed anew. With a pause all the same: a server that forgets at once is in trouble.
@@ -87,7 +92,6 @@ class Lookout:
                 log.exception("What %s answers cannot be read", self.namespace)
                 self.mirror.lose(kind, f"The cluster's answer cannot be read: {error!r:.200}")
             self.stopping.wait(pause)
-            pause = min(pause * 2, self.pace.longest_pause)
 
     def _list_and_watch(self, kind: str) -> None:
         cluster = self.connect()

@@ -18,6 +18,7 @@ from django.db.models import Exists, OuterRef, Subquery
 from django.utils import timezone
 
 from audit.origin import Origin, coming_from
+from common.leases import Lease
 from deployments.actions.come_back_later import resume_now
 from deployments.actions.note_gap import note_gap
 from deployments.actions.note_what_runs import note_what_runs
@@ -186,8 +187,7 @@ def take_lead(name: str) -> bool:
         if leader.holder != name and leader.lease_until > now:
             return False
         silent_since = leader.lease_until if leader.holder not in {"", name} else None
-        leader.holder, leader.lease_until = name, now + LEASE
-        leader.save()
+        Lease(leader, LEASE, holder_field="holder").acquire(name)
     if silent_since is not None:
         note_gap(silent_since)
     return True

@@ -11,6 +11,7 @@ from django.db.models import Exists, OuterRef, Q
 from catalog.models import Environment, Project, ProjectUserObjectPermission, User
 from catalog.models.project import visible_project_ids
 from catalog.permissions import administers
+from common.leases import unleased
 
 LONGEST_ADDRESS: Final = 1000
 """Characters. Addresses of Power Automate are long."""
@@ -52,7 +53,7 @@ class SubscriptionQuerySet(models.QuerySet["Subscription"]):
         return self.standing().filter(
             Exists(waiting),
             Q(paused_at=None),
-            Q(lease_until=None) | Q(lease_until__lte=now),
+            unleased(now),
             Q(not_before=None) | Q(not_before__lte=now),
         )
 

@@ -4,7 +4,6 @@ Which entries leave as one message is written down before it leaves, so that who
 same one under the same id.
 """
 
-import secrets
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import Any, Final
@@ -18,6 +17,8 @@ from django.utils.module_loading import import_string
 
 from audit.models import Event
 from catalog.models import the_portal
+from common.leases import Lease, LeaseLost, unique_holder
+from common.retries import backoff, jitter
 from integrations.calling import Away, Gone, Refused
 from integrations.notifications.audience import Audience
 from integrations.notifications.channel import Channel
@@ -60,10 +61,6 @@ TEST: Final = "test"
 log = structlog.get_logger(__name__)
 
 
-class LeaseLost(Exception):
-    """Somebody else sends to it now."""
-
-
 def serve(subscription_id: int, *, worker: str) -> bool:
     """Send what is due, unless somebody else does; return whether anything was tried.
 
@@ -96,9 +93,7 @@ def claim(subscription_id: int, *, worker: str) -> Subscription | None:
     claimed = due.filter(pk=subscription_id).select_related("owner").first()
     if claimed is None:
         return None
-    claimed.lease_holder = f"{worker[:100]}#{secrets.token_hex(6)}"
-    claimed.lease_until = timezone.now() + LEASE
-    claimed.save(update_fields=["lease_holder", "lease_until"])
+    Lease(claimed, LEASE).acquire(unique_holder(worker))
     return claimed
 
 
@@ -107,7 +102,7 @@ class Turn:
 
     def __init__(self, subscription: Subscription) -> None:
         self._to = subscription
-        self._holder = subscription.lease_holder
+        self._lease = Lease(subscription, LEASE)
 
     def step(self) -> bool:
         """Send one message; False when there is nothing to do now.
@@ -151,7 +146,7 @@ class Turn:
 
     def release(self) -> None:
         """Give the lease back."""
-        self._mine().update(lease_holder="", lease_until=None)
+        self._lease.release()
 
     # ── which ────────────────────────────────────────────────────────────────────────────────────
 
@@ -236,7 +231,7 @@ class Turn:
         if tries > len(PAUSES):
             self._end(chosen, DeliveryState.GIVEN_UP, trouble.sentence)
         else:
-            pause = by_chance(PAUSES[tries - 1].total_seconds())
+            pause = jitter(PAUSES[tries - 1].total_seconds())
             self._rows(chosen).update(
                 tries=tries,
                 answer=trouble.sentence,
@@ -246,7 +241,7 @@ class Turn:
             state=DeliveryState.GIVEN_UP, done_at=now, answer=trouble.sentence
         )
         failures = self._to.failures + 1
-        pause = by_chance(min(LONGEST_PAUSE, 2.0 ** min(failures, 10)))
+        pause = jitter(backoff(failures, initial=2, maximum=LONGEST_PAUSE))
         seconds = pause if trouble.wait is None else trouble.wait
         self._write(
             failures=failures,
@@ -257,9 +252,7 @@ class Turn:
 
     def _gone(self, gone: Gone) -> None:
         with transaction.atomic(durable=True):
-            locked = self._mine().select_for_update().first()
-            if locked is None:
-                raise LeaseLost
+            locked = self._lease.lock()
             why = f"The receiver is gone. {gone.sentence}"
             end(locked, why=why, by=the_portal())
 
@@ -284,25 +277,15 @@ class Turn:
     def _is_paused(self) -> bool:
         return self._to.not_before is not None and self._to.not_before > timezone.now()
 
-    def _mine(self) -> QuerySet[Subscription]:
-        return Subscription.objects.filter(pk=self._to.pk, lease_holder=self._holder)
-
     def _renew(self) -> None:
         """Keep the lease, and see what was changed since."""
-        if not self._mine().update(lease_until=timezone.now() + LEASE):
-            raise LeaseLost
+        self._lease.renew()
         self._to = Subscription.objects.select_related("owner").get(pk=self._to.pk)
 
     def _write(self, **changes: Any) -> None:
-        if not self._mine().update(**changes):
-            raise LeaseLost
+        self._lease.update(**changes)
         for name, value in changes.items():
             setattr(self._to, name, value)
-
-
-def by_chance(seconds: float) -> float:
-    """Return up to a half less, so that those who failed together do not come back together."""
-    return secrets.SystemRandom().uniform(seconds / 2, seconds)
 
 
 def test_message(delivery: Delivery) -> Message:

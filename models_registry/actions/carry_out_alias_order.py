@@ -10,6 +10,8 @@ from audit.completeness.restores import why_nothing_begins
 from audit.record import record
 from catalog.locking import locked
 from catalog.models import User
+from common.leases import Lease
+from common.retries import backoff
 from models_registry.aliases import alias_of, end_unasked
 from models_registry.audit_events import ModelEvent
 from models_registry.models import AliasOrder, AliasOrderState, Hint, Registry
@@ -38,10 +40,7 @@ def claim_order(registry_id: int) -> AliasOrder | None:
         elif (alias := alias_of(order.environment)) != order.alias:
             end_unasked(order, alias)
         else:
-            order.state, order.try_at = AliasOrderState.SETTING, _in(LEASE_SECONDS)
-            order.tries += 1
-            order.sentence = ""
-            order.save(update_fields=["state", "try_at", "tries", "sentence"])
+            _lease(order).acquire(state=AliasOrderState.SETTING, tries=order.tries + 1, sentence="")
             return order
     return None
 
@@ -49,14 +48,16 @@ def claim_order(registry_id: int) -> AliasOrder | None:
 @transaction.atomic(durable=True)
 def postpone_order(order: AliasOrder, sentence: str) -> None:
     """Try again later, after pauses that double."""
-    pause = min(5 * 2 ** min(order.tries, 12), LONGEST_PAUSE)
-    AliasOrder.objects.filter(pk=order.pk).update(try_at=_in(pause), sentence=sentence[:2000])
+    pause = backoff(order.tries, initial=10, maximum=LONGEST_PAUSE)
+    _lease(order).release(_in(pause), sentence=sentence[:2000])
 
 
 @transaction.atomic(durable=True)
 def finish_order(order: AliasOrder, *, by: User) -> None:
     """The alias is set; the model is looked at again, so that its page shows it."""
-    _end(order, AliasOrderState.SET, "")
+    # The event is recorded even if the lease was lost, because the alias did change in MLflow.
+    now = timezone.now()
+    _lease(order).release(now, state=AliasOrderState.SET, sentence="", ended_at=now)
     record(
         ModelEvent.ALIAS_SET,
         subject=order.model,
@@ -75,9 +76,14 @@ def finish_order(order: AliasOrder, *, by: User) -> None:
 def refuse_order(order: AliasOrder, sentence: str, *, by: User) -> None:
     """MLflow said no; what runs is not touched by that. It is asked again much later, and told about once."""
     is_first = order.ended_at is None
-    order.try_at, order.tries = _in(LONGEST_PAUSE), 0
-    _end(order, AliasOrderState.REFUSED, sentence[:2000])
-    if not is_first:
+    is_released = _lease(order).release(
+        _in(LONGEST_PAUSE),
+        state=AliasOrderState.REFUSED,
+        sentence=sentence[:2000],
+        ended_at=timezone.now(),
+        tries=0,
+    )
+    if not (is_released and is_first):
         return
     record(
         ModelEvent.ALIAS_REFUSED,
@@ -98,10 +104,9 @@ def _next(registry_id: int) -> AliasOrder | None:
     return related.select_for_update(of=("self",), no_key=True, skip_locked=True).first()
 
 
-def _end(order: AliasOrder, state: AliasOrderState, sentence: str) -> None:
-    order.state, order.sentence, order.ended_at = state, sentence, timezone.now()
-    order.save(update_fields=["state", "sentence", "ended_at", "try_at", "tries"])
+def _lease(order: AliasOrder) -> Lease[AliasOrder]:
+    return Lease(order, timedelta(seconds=LEASE_SECONDS), expiry_field="try_at", holder_field=None)
 
 
-def _in(seconds: int) -> datetime:
+def _in(seconds: float) -> datetime:
     return timezone.now() + timedelta(seconds=seconds)

@@ -14,6 +14,8 @@ from django.utils import timezone
 from audit.completeness.restores import why_nothing_begins
 from audit.record import record
 from catalog.models import the_portal
+from common.leases import Lease
+from common.retries import backoff
 from models_registry.audit_events import RetrainingEvent
 from models_registry.clients.triggers.port import Begun, Phase, Seen
 from models_registry.models import RetrainingRequest
@@ -42,8 +44,7 @@ def claim_retraining(request_id: int, *, holder: str) -> RetrainingRequest | Non
     )
     if row is None or not row.is_open or why_nothing_begins():
         return None
-    row.lease_holder, row.try_at = holder, _in(settings.RETRAINING_LEASE_SECONDS)
-    row.save(update_fields=["lease_holder", "try_at"])
+    _lease(row).acquire(holder)
     return row
 
 
@@ -55,9 +56,7 @@ def note_call(request: RetrainingRequest, *, holder: str) -> None:
         LeaseLost: another worker sees to it, or it has ended.
     """
     row = leased_request(request.pk, holder)
-    row.called_at = timezone.now()
-    row.try_at = _in(settings.RETRAINING_LEASE_SECONDS)
-    row.save(update_fields=["called_at", "try_at"])
+    _lease(row).renew(called_at=timezone.now())
     request.called_at = row.called_at
 
 
@@ -134,8 +133,8 @@ def note_no_answer(
     row.sentence = sentence[:LONGEST_SENTENCE]
     if is_unsent and row.triggered_at is None:
         row.called_at = None
-    pause = settings.RETRAINING_RETRY_SECONDS * 2 ** min(row.tries - 1, 10)
-    _let_go(row, max(min(pause, LONGEST_PAUSE), wait))
+    pause = backoff(row.tries, initial=settings.RETRAINING_RETRY_SECONDS, maximum=LONGEST_PAUSE)
+    _let_go(row, max(pause, wait))
     row.save(update_fields=_PROGRESS)
     if row.tries == 1:
         record(
@@ -156,9 +155,7 @@ def leave_alone(request: RetrainingRequest, sentence: str, *, until: datetime, h
         LeaseLost: another worker sees to it, or it has ended.
     """
     row = leased_request(request.pk, holder)
-    row.sentence, row.lease_holder = sentence[:LONGEST_SENTENCE], ""
-    row.try_at = min(until, row.expires_at)
-    row.save(update_fields=["sentence", "lease_holder", "try_at"])
+    _lease(row).release(min(until, row.expires_at), sentence=sentence[:LONGEST_SENTENCE])
 
 
 @transaction.atomic(durable=True)
@@ -205,6 +202,10 @@ def _fail(row: RetrainingRequest, sentence: str) -> None:
 def _name(row: RetrainingRequest, begun: Begun) -> None:
     row.run_id = begun.run_id[:LONGEST_NAME]
     row.run_url = begun.url or (row.run_url if begun.run_id else "")
+
+
+def _lease(row: RetrainingRequest) -> Lease[RetrainingRequest]:
+    return Lease(row, timedelta(seconds=settings.RETRAINING_LEASE_SECONDS), expiry_field="try_at")
 
 
 def _let_go(row: RetrainingRequest, seconds: float | None) -> None:

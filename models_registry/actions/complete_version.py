@@ -1,7 +1,7 @@
 """The intake of a version ends: its digest is known, and it becomes an artifact version."""
 
 from collections.abc import Sequence
-from datetime import datetime, timedelta
+from datetime import timedelta
 
 from django.conf import settings
 from django.db import transaction
@@ -11,6 +11,8 @@ from audit.record import record
 from catalog.audit_events import CatalogEvent
 from catalog.authors import in_words
 from catalog.models import ArtifactVersion, User
+from common.leases import Lease
+from common.retries import backoff
 from models_registry.audit_events import ModelEvent
 from models_registry.clients.port import RunSeen
 from models_registry.digesting import (
@@ -37,18 +39,14 @@ def claim_version(registry_id: int) -> ModelVersion | None:
     related = waiting.select_related("model__registry__project")
     version = related.select_for_update(of=("self",), no_key=True, skip_locked=True).first()
     if version is not None:
-        version.intake_due_at = _later(settings.MODELS_LEASE_SECONDS)
-        version.intake_tries += 1
-        version.save(update_fields=["intake_due_at", "intake_tries"])
+        _lease(version).acquire(intake_tries=version.intake_tries + 1)
     return version
 
 
 @transaction.atomic(durable=True)
 def renew_version(version: ModelVersion) -> None:
     """Keep the version: its files are large."""
-    ModelVersion.objects.filter(pk=version.pk, intake=Intake.WAITING).update(
-        intake_due_at=_later(settings.MODELS_LEASE_SECONDS)
-    )
+    _lease(version).renew()
 
 
 @transaction.atomic(durable=True)
@@ -59,9 +57,9 @@ def postpone_version(version: ModelVersion, sentence: str, *, seconds: int | Non
         seconds: when it is due, so that this was no failed try; else the pauses double.
     """
     tries = version.intake_tries if seconds is None else 0
-    pause = 5 * 2 ** min(tries, 12) if seconds is None else seconds
-    ModelVersion.objects.filter(pk=version.pk, intake=Intake.WAITING).update(
-        intake_due_at=_later(min(pause, LONGEST_PAUSE)),
+    pause = backoff(tries, initial=10, maximum=LONGEST_PAUSE) if seconds is None else seconds
+    _lease(version).held().filter(intake=Intake.WAITING).update(
+        intake_due_at=timezone.now() + timedelta(seconds=pause),
         intake_tries=tries,
         digest_sentence=sentence,
     )
@@ -171,5 +169,6 @@ def _register(row: ModelVersion, digest: str, *, by: User) -> ArtifactVersion:
     return version
 
 
-def _later(seconds: int) -> datetime:
-    return timezone.now() + timedelta(seconds=seconds)
+def _lease(version: ModelVersion) -> Lease[ModelVersion]:
+    duration = timedelta(seconds=settings.MODELS_LEASE_SECONDS)
+    return Lease(version, duration, expiry_field="intake_due_at", holder_field=None)

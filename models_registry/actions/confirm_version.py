@@ -9,6 +9,7 @@ from django.utils import timezone
 from audit.record import record
 from catalog.models import the_portal
 from catalog.nudges import REEVALUATE_PROJECT, nudge
+from common.leases import Lease
 from models_registry.audit_events import ModelEvent
 from models_registry.models import Hint, ModelVersion
 from models_registry.queue import nudge_hints
@@ -19,25 +20,22 @@ def claim_look(pk: int) -> ModelVersion | None:
     """Take the version, so that its files are read once; None while another worker looks."""
     rows = ModelVersion.objects.select_related("model__registry__project", "artifact_version")
     version = rows.select_for_update(of=("self",), no_key=True).get(pk=pk)
-    now = timezone.now()
-    if version.confirming_until is not None and version.confirming_until > now:
+    if not _lease(version).is_free:
         return None
-    version.confirming_until = now + timedelta(seconds=settings.MODELS_LEASE_SECONDS)
-    version.save(update_fields=["confirming_until"])
+    _lease(version).acquire()
     return version
 
 
 @transaction.atomic(durable=True)
 def renew_look(version: ModelVersion) -> None:
     """Keep it: its files are large."""
-    until = timezone.now() + timedelta(seconds=settings.MODELS_LEASE_SECONDS)
-    ModelVersion.objects.filter(pk=version.pk).update(confirming_until=until)
+    _lease(version).renew()
 
 
 @transaction.atomic(durable=True)
 def give_up_look(version: ModelVersion) -> None:
     """MLflow did not say: what was known stays, and how old it is."""
-    ModelVersion.objects.filter(pk=version.pk).update(confirming_until=None)
+    _lease(version).release()
 
 
 @transaction.atomic(durable=True)
@@ -47,10 +45,9 @@ def settle_look(version: ModelVersion, mismatch: str) -> None:
     Args:
         mismatch: what it has in the version's place; empty: the version itself.
     """
-    row = ModelVersion.objects.select_for_update(no_key=True).get(pk=version.pk)
+    row = _lease(version).lock()
     row.model, before = version.model, row.mismatch
-    row.confirmed_at, row.confirming_until, row.mismatch = timezone.now(), None, mismatch
-    row.save(update_fields=["confirmed_at", "confirming_until", "mismatch"])
+    _lease(row).release(confirmed_at=timezone.now(), mismatch=mismatch)
     if mismatch == before:
         return
     registry = version.model.registry
@@ -60,3 +57,8 @@ def settle_look(version: ModelVersion, mismatch: str) -> None:
     Hint.objects.get_or_create(registry=registry, model_name=version.model.name)
     nudge_hints(registry.pk)
     nudge(REEVALUATE_PROJECT, registry.project_id)
+
+
+def _lease(version: ModelVersion) -> Lease[ModelVersion]:
+    duration = timedelta(seconds=settings.MODELS_LEASE_SECONDS)
+    return Lease(version, duration, expiry_field="confirming_until", holder_field=None)

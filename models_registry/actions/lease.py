@@ -1,6 +1,7 @@
 """A worker takes a registry to read it, says how far it is, and lets it go with a result."""
 
-from datetime import datetime, timedelta
+from copy import copy
+from datetime import timedelta
 
 from django.conf import settings
 from django.db import transaction
@@ -9,8 +10,9 @@ from django.utils import timezone
 from audit.record import record
 from catalog.models import User
 from catalog.nudges import REEVALUATE_PROJECT, nudge
+from common.retries import backoff
 from models_registry.audit_events import ModelEvent
-from models_registry.leases import is_free, leased_sync
+from models_registry.leases import leased_sync, sync_lease
 from models_registry.models import Registry, Sync, SyncPhase, SyncResult
 
 LONGEST_PAUSE = 900
@@ -27,9 +29,9 @@ def claim(registry_id: int, *, holder: str) -> Registry | None:
     sync = Sync.objects.select_for_update(no_key=True).get(pk=registry_id)
     registry = Registry.objects.select_related("project").get(pk=registry_id)
     is_read = registry.is_active and registry.project.archived_at is None
-    if not is_read or not is_free(sync):
+    if not is_read or not sync_lease(sync).is_free:
         return None
-    Sync.objects.filter(pk=registry_id).update(lease_holder=holder, lease_until=_until(), pages={})
+    sync_lease(copy(sync)).acquire(holder, pages={})
     registry.sync = sync
     return registry
 
@@ -46,16 +48,13 @@ def say(
     sync = leased_sync(registry, holder)
     if sync.phase == SyncPhase.IDLE:
         sync.began_at = timezone.now()
-    sync.phase, sync.done, sync.total, sync.lease_until = phase, done, total, _until()
-    sync.save(update_fields=["phase", "done", "total", "lease_until", "began_at"])
+    sync_lease(sync).renew(phase=phase, done=done, total=total, began_at=sync.began_at)
 
 
 @transaction.atomic(durable=True)
 def release(registry: Registry, *, holder: str) -> None:
     """Let the lease go after a look at single models: the next full comparison parses every answer."""
-    sync = leased_sync(registry, holder)
-    sync.lease_holder, sync.lease_until, sync.phase = "", None, SyncPhase.IDLE
-    sync.save(update_fields=["lease_holder", "lease_until", "phase"])
+    sync_lease(leased_sync(registry, holder)).release(phase=SyncPhase.IDLE)
 
 
 @transaction.atomic(durable=True)
@@ -94,8 +93,8 @@ def fail(registry: Registry, sentence: str, *, result: SyncResult, holder: str, 
     was = sync.result
     _end(sync, result, sentence)
     sync.failures += 1
-    pause = settings.MODELS_SYNC_SECONDS * 2 ** min(sync.failures - 1, 10)
-    sync.due_at = timezone.now() + timedelta(seconds=min(pause, LONGEST_PAUSE))
+    pause = backoff(sync.failures, initial=settings.MODELS_SYNC_SECONDS, maximum=LONGEST_PAUSE)
+    sync.due_at = timezone.now() + timedelta(seconds=pause)
     sync.save()
     if was != result:
         record(ModelEvent.SYNC_FAILED, subject=registry, by=by, outcome="error", why=sentence)
@@ -106,7 +105,3 @@ def _end(sync: Sync, result: SyncResult, sentence: str) -> None:
     sync.phase, sync.done, sync.total = SyncPhase.IDLE, 0, 0
     sync.ended_at = timezone.now()
     sync.lease_holder, sync.lease_until = "", None
-
-
-def _until() -> datetime:
-    return timezone.now() + timedelta(seconds=settings.MODELS_LEASE_SECONDS)

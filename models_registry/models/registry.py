@@ -9,6 +9,7 @@ from django.db import models
 from django.utils import timezone
 
 from catalog.models import Project
+from common.leases import unleased
 
 if TYPE_CHECKING:
     from catalog.models import User
@@ -37,11 +38,7 @@ class RegistryQuerySet(models.QuerySet["Registry"]):
     def due(self) -> "RegistryQuerySet":
         """Return those that a worker should read now: their time has come, and nobody is at it."""
         now = timezone.now()
-        return (
-            self.read()
-            .filter(sync__due_at__lte=now)
-            .filter(models.Q(sync__lease_until=None) | models.Q(sync__lease_until__lte=now))
-        )
+        return self.read().filter(sync__due_at__lte=now).filter(unleased(now, "sync__lease_until"))
 
 
 class Registry(models.Model):

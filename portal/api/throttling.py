@@ -12,13 +12,12 @@ from redis.exceptions import RedisError
 from rest_framework.request import Request
 from rest_framework.throttling import SimpleRateThrottle
 
+from common.circuit_breaker import CircuitBreaker
+
 if TYPE_CHECKING:
     from rest_framework.views import APIView  # loads these classes itself, by the settings' names
 
 log = structlog.get_logger(__name__)
-
-WAIT_AFTER_FAILURE: Final = 5.0
-"""Seconds during which a lost cache is not asked again, so that its timeouts do not slow every call."""
 
 LOTS: Final = 200
 """A process counts an account's calls in this many lots a window: what it took and did not use is lost."""
@@ -52,7 +51,7 @@ class AccountThrottle(SimpleRateThrottle):
     duration: int | None
     _client: "redis.Redis | None" = None
     _connecting = threading.Lock()
-    _away_until = 0.0
+    _breaker = CircuitBreaker()
 
     def get_cache_key(self, request: Request, view: "APIView") -> str | None:
         """Return the account's key, None for those who are not signed in: they reach nothing costly."""
@@ -61,16 +60,12 @@ class AccountThrottle(SimpleRateThrottle):
     def allow_request(self, request: Request, view: "APIView") -> bool:
         """Count the call and say whether it is within the rate."""
         key = self.get_cache_key(request, view)
-        if (
-            key is None
-            or self.num_requests is None
-            or time.monotonic() < AccountThrottle._away_until
-        ):
+        if key is None or self.num_requests is None or self._breaker.is_open:
             return True
         try:
             return self._within(key, time.time())
         except RedisError:
-            AccountThrottle._away_until = time.monotonic() + WAIT_AFTER_FAILURE
+            self._breaker.record_failure()
             log.warning("throttle_without_cache")
             return True
 

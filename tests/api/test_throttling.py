@@ -4,6 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 import redis
 
+from common.circuit_breaker import CircuitBreaker
 from portal.api import throttling
 from portal.api.throttling import AccountThrottle
 from tests.support.callers import client_of
@@ -14,7 +15,7 @@ ME = "/api/v1/me/"
 @pytest.fixture
 def three_a_minute(monkeypatch):
     monkeypatch.setattr(AccountThrottle, "THROTTLE_RATES", {"account": "3/min"})
-    monkeypatch.setattr(AccountThrottle, "_away_until", 0.0)
+    monkeypatch.setattr(AccountThrottle, "_breaker", CircuitBreaker())
     monkeypatch.setattr(throttling, "_lots", {})
 
 

@@ -7,6 +7,7 @@ from django.core.cache import cache
 from django.utils import timezone
 
 from deployments.actions.add_binding import BindingSpec, add_binding
+from deployments.actions.note_dry_run import note_dry_run
 from deployments.actions.take_up_dry_run import take_up_dry_run
 from deployments.dry_run import dry_run
 from deployments.queue import due_dry_runs
@@ -14,6 +15,7 @@ from deployments.tasks import sweep
 from releases.actions.approve import approve
 from releases.actions.submit import submit
 from releases.api import verdict
+from releases.dry_run import DryRunResult
 from releases.models import ChangeRequest
 from releases.tasks import reevaluate
 from tests import factories
@@ -172,6 +174,15 @@ def test_a_question_is_asked_by_one_worker_and_a_lost_one_is_found(signed_by_one
     assert take_up_dry_run(change_request.number)
     assert take_up_dry_run(change_request.number) is None
     assert due_dry_runs() == []
+
+
+def test_a_late_worker_does_not_overwrite_its_successors_result(signed_by_one):
+    change_request = submitted(signed_by_one)
+    late = take_up_dry_run(change_request.number)
+    asked(due(change_request))
+    note_dry_run(late, result=DryRunResult.REFUSED, sentence="Outdated.")
+    change_request.refresh_from_db()
+    assert change_request.dry_run["result"] == "accepted"
 
 
 def test_a_target_by_hand_is_not_asked(ground):

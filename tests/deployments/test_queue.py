@@ -11,11 +11,12 @@ from django.utils import timezone
 
 from audit.models import Event
 from catalog.errors import DomainError
+from common.leases import LeaseLost
 from deployments.actions.claim import claim
 from deployments.actions.finish import finish
 from deployments.actions.let_go import let_go
 from deployments.carry_out import carry_out
-from deployments.executors.work import LeaseLost, lease_end
+from deployments.executors.work import lease_end
 from deployments.models import Deployment, StepVerb
 from deployments.queue import forgotten
 from deployments.tasks import sweep

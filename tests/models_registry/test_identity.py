@@ -8,9 +8,11 @@ import pytest
 from django.utils import timezone
 
 from catalog.models import the_portal
+from common.leases import LeaseLost
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.carry_out import carry_out
 from models_registry import work
+from models_registry.actions.confirm_version import claim_look, give_up_look, settle_look
 from models_registry.aliases import order_aliases
 from models_registry.last_look import confirm
 from models_registry.models import AliasOrder, ModelVersion, Sync
@@ -180,6 +182,18 @@ def test_two_workers_read_the_files_once(queued):
     later = timezone.now() + timedelta(minutes=1)
     ModelVersion.objects.update(confirming_until=later)
     assert go(queued).state == "queued"
+
+
+def test_a_late_worker_does_not_end_its_successors_check(scored):
+    version = ModelVersion.objects.get()
+    late = claim_look(version.pk)
+    ModelVersion.objects.update(confirming_until=timezone.now())
+    successor = claim_look(version.pk)
+    give_up_look(late)
+    with pytest.raises(LeaseLost):
+        settle_look(late, "Outdated.")
+    version.refresh_from_db()
+    assert (version.confirming_until, version.mismatch) == (successor.confirming_until, "")
 
 
 def aliases(lab, standin):

@@ -12,7 +12,7 @@ from django.utils import timezone
 from assurance.packs import build as building
 from assurance.packs.build import build, claim
 from assurance.packs.contents import Assembly
-from assurance.packs.errors import LeaseLost, PackRefused
+from assurance.packs.errors import PackRefused
 from assurance.packs.models import Pack
 from assurance.packs.progress import Progress
 from assurance.packs.request import request_pack
@@ -25,6 +25,7 @@ from audit.verify import gatehouse_verify as verifier
 from catalog.actions.change_environment import change_environment
 from catalog.actions.end_membership import end_membership
 from catalog.models import the_portal
+from common.leases import LeaseLost
 from deployments.audit_events import DeploymentEvent
 from releases.actions.withdraw import withdraw
 from releases.audit_events import ReleaseEvent
@@ -141,7 +142,7 @@ def test_the_same_is_the_same_bytes(world, ledger, authority, settings, tmp_path
     for _ in range(2):
         out = io.BytesIO()
         with snapshot() as seen:
-            Assembly(pack, seen, key, Progress(pack, pack.lease_holder)).write(out)
+            Assembly(pack, seen, key, Progress(pack)).write(out)
         made.append(out.getvalue())
         # A stamp that comes meanwhile changes nothing.
         stamped(ledger.seal(), authority)
@@ -367,7 +368,7 @@ def test_a_silent_workers_pack_is_taken_over_and_the_silent_one_stops(world, led
     Pack.objects.filter(pk=pack.pk).update(lease_until=timezone.now())
     assert build(pack.pk, worker="two").state == "ready"
     with pytest.raises(LeaseLost):
-        Progress(silent, silent.lease_holder).step("Go on", 1)
+        Progress(silent).step("Go on", 1)
 
 
 def test_how_far_it_is_can_be_seen_while_it_is_built(world, ledger):
