@@ -1,1 +1,1 @@
-"""The manual: the files of ``docs/`` as pages, searched, and led to from where one stands."""
+"""Serve the manual in ``docs/`` under ``/help/``, with navigation, search and contextual links."""

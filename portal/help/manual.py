@@ -1,12 +1,13 @@
-"""Read the manual: each file is a page, each of its headings a section that can be found and led to."""
+"""Render the manual's Markdown files as pages, and build its navigation and search."""
 
+import posixpath
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
 from html import unescape
 from itertools import count
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from typing import Final
 from urllib.parse import urlsplit
 
@@ -17,13 +18,14 @@ from markdown_it import MarkdownIt
 from markdown_it.token import Token
 
 ROOT: Final = Path(__file__).with_name("manual")
-FIRST: Final = "README"
-"""The page that lists the others."""
-MOST_FOUND: Final = 30
-_EXCERPT: Final = 240
-_NEAR: Final = 120
-"""Characters before the first word that was looked for; one further away begins the excerpt."""
-_GLOSSARY: Final = "glossary"
+INDEX: Final = "README"
+MAX_RESULTS: Final = 30
+_EXCERPT_LENGTH: Final = 240
+_MAX_MATCH_OFFSET: Final = 120
+"""If the first match is further into a section than this, the excerpt starts at the match."""
+_GLOSSARY: Final = "reference/glossary"
+_COMMENT_LINE: Final = re.compile(r"^<!--.*-->$", re.MULTILINE)
+_INDEX_ROW: Final = re.compile(r"^\| \[[^]]+\]\(([^)#]+)\.md\)", re.MULTILINE)
 _TABLE: Final = (
     '<div class="gh-scroll" tabindex="0" role="region" aria-label="Table {}"><table class="table">'
 )
@@ -31,7 +33,7 @@ _TABLE: Final = (
 
 @dataclass(frozen=True)
 class Section:
-    """A heading and what stands below it, up to the next one."""
+    """A heading and its plain text, up to the next heading. The unit of search."""
 
     page: str
     page_title: str
@@ -41,139 +43,136 @@ class Section:
 
     @property
     def url(self) -> str:
-        """Where it stands."""
-        return f"{address_of(self.page)}#{self.anchor}"
+        """The URL of the heading."""
+        return f"{page_url(self.page)}#{self.anchor}"
 
     @property
     def excerpt(self) -> str:
-        """Its first words."""
-        return (
-            self.text
-            if len(self.text) <= _EXCERPT
-            else f"{self.text[:_EXCERPT].rsplit(' ', 1)[0]} …"
-        )
+        """The start of the text, cut at a word boundary."""
+        if len(self.text) <= _EXCERPT_LENGTH:
+            return self.text
+        return f"{self.text[:_EXCERPT_LENGTH].rsplit(' ', 1)[0]} …"
 
 
 @dataclass(frozen=True)
 class ManualPage:
-    """One file."""
+    """A rendered Markdown file. Its name is its path in the manual, without ``.md``."""
 
     name: str
     title: str
     html: SafeString
     sections: Sequence[Section]
 
+    @property
+    def url(self) -> str:
+        """The URL of the page."""
+        return page_url(self.name)
 
-def address_of(page: str) -> str:
-    """Return where the page of that name is shown."""
-    return reverse("portal:help") if page == FIRST else reverse("portal:help-page", args=[page])
+
+def page_url(name: str) -> str:
+    """Return the URL of a page."""
+    return reverse("portal:help") if name == INDEX else reverse("portal:help-page", args=[name])
 
 
 @cache
-def pages() -> dict[str, ManualPage]:
-    """Return every page by its name, the file's path without its ending."""
-    files = sorted(ROOT.rglob("*.md"))
-    return {page.name: page for page in map(_read, files)}
+def load_pages() -> dict[str, ManualPage]:
+    """Return all pages by name."""
+    return {page.name: page for page in map(_render_page, sorted(ROOT.rglob("*.md")))}
 
 
-def search(words: str) -> list[Section]:
-    """Return the sections that have all the words: those with them in the title, then what they mean.
+@cache
+def load_navigation() -> dict[str, list[ManualPage]]:
+    """Return the pages that the index lists in its tables, grouped by the index's headings."""
+    pages = load_pages()
+    navigation = {}
+    for chapter in (ROOT / f"{INDEX}.md").read_text(encoding="utf-8").split("\n## ")[1:]:
+        title = chapter.partition("\n")[0]
+        navigation[title] = [pages[name] for name in _INDEX_ROW.findall(chapter)]
+    return navigation
 
-    Each begins where it comes to the first of the words.
+
+def search(query: str) -> list[Section]:
+    """Return the sections that contain all words.
+
+    Title matches rank first, then the glossary. Architecture decision records rank last.
     """
-    wanted = words.casefold().split()
-    if not wanted:
+    words = query.casefold().split()
+    if not words:
         return []
-    found = []
-    for page in pages().values():
+    matches = []
+    for page in load_pages().values():
         for section in page.sections:
             title = f"{section.page_title} {section.title}".casefold()
-            if all(word in title or word in section.text.casefold() for word in wanted):
-                missing = sum(word not in title for word in wanted)
-                rank = (missing, page.name != _GLOSSARY, page.name.startswith("adr/"))
-                found.append((*rank, len(section.text), section))
-    found.sort(key=lambda each: each[:4])
-    return [_from(section, wanted) for *_, section in found[:MOST_FOUND]]
+            if all(word in title or word in section.text.casefold() for word in words):
+                missing = sum(word not in title for word in words)
+                is_adr = page.name.startswith("adr/")
+                rank = (missing, page.name != _GLOSSARY, is_adr, len(section.text))
+                matches.append((rank, section))
+    matches.sort(key=lambda match: match[0])
+    return [_skip_to_match(section, words) for _, section in matches[:MAX_RESULTS]]
 
 
-def _from(section: Section, words: Sequence[str]) -> Section:
+def _skip_to_match(section: Section, words: Sequence[str]) -> Section:
     text = section.text.casefold()
-    place = min((text.index(word) for word in words if word in text), default=0)
-    return replace(section, text=f"… {section.text[place:]}") if place > _NEAR else section
+    offset = min((text.index(word) for word in words if word in text), default=0)
+    if offset <= _MAX_MATCH_OFFSET:
+        return section
+    return replace(section, text=f"… {section.text[offset:]}")
 
 
-def _read(file: Path) -> ManualPage:
+def _render_page(file: Path) -> ManualPage:
     name = file.relative_to(ROOT).with_suffix("").as_posix()
     markdown = MarkdownIt("commonmark", {"html": False}).enable("table")
-    tokens = markdown.parse(file.read_text(encoding="utf-8"))
-    parts = list(_parts(tokens))
+    tokens = markdown.parse(_COMMENT_LINE.sub("", file.read_text(encoding="utf-8")))
+    parts = list(_split_at_headings(tokens))
     title = parts[0][0]
     sections = []
     for heading, anchor, body in parts:
         text = unescape(strip_tags(markdown.renderer.render(body, markdown.options, {})))
         sections.append(Section(name, title, heading, anchor, " ".join(text.split())))
     for token in tokens:
-        _lead_within(token.children or (), name)
-    html = markdown.renderer.render(
-        tokens[3:], markdown.options, {}
-    )  # the portal's page has the title
+        _rewrite_links(token.children or (), name)
+    # The first three tokens are the title, which the template shows.
+    html = markdown.renderer.render(tokens[3:], markdown.options, {})
     html = html.replace("</table>", "</table></div>")
     number = count(1)
     html = re.sub("<table>", lambda _: _TABLE.format(next(number)), html)
-    html = html.replace("<th></th>", "<td></td>")  # an empty header tells a screen reader nothing
+    html = html.replace("<th></th>", "<td></td>")  # screen readers need text in a header cell
     html = html.replace("<pre>", '<pre tabindex="0">')
-    return ManualPage(name, title, mark_safe(html), sections)  # noqa: S308 -- our own, and HTML in it is text
+    return ManualPage(name, title, mark_safe(html), sections)  # noqa: S308 -- raw HTML is escaped
 
 
-def _parts(tokens: Sequence[Token]) -> Iterator[tuple[str, str, Sequence[Token]]]:
-    """Yield each heading with its anchor and what follows it; each heading gets its anchor."""
-    starts = [place for place, token in enumerate(tokens) if token.type == "heading_open"]
+def _split_at_headings(tokens: Sequence[Token]) -> Iterator[tuple[str, str, Sequence[Token]]]:
+    """Give each heading an ``id``, and yield its text, its anchor and the tokens below it."""
+    starts = [index for index, token in enumerate(tokens) if token.type == "heading_open"]
     for start, end in zip(starts, [*starts[1:], len(tokens)], strict=True):
         heading = "".join(
-            each.content
-            for each in tokens[start + 1].children or ()
-            if not each.type.endswith(("_open", "_close"))
+            child.content
+            for child in tokens[start + 1].children or ()
+            if not child.type.endswith(("_open", "_close"))
         )
-        anchor = anchor_of(heading)
+        # The same anchors as GitHub and GitLab, so that links work there too.
+        anchor = re.sub(r"[^\w\- ]", "", heading.lower()).strip().replace(" ", "-")
         tokens[start].attrSet("id", anchor)
         yield heading, anchor, tokens[start + 3 : end]
 
 
-def anchor_of(heading: str) -> str:
-    """Return the name that a heading has in addresses, as GitHub and GitLab form it."""
-    return re.sub(r"[^\w\- ]", "", heading.lower()).strip().replace(" ", "-")
-
-
-def _lead_within(tokens: Sequence[Token], page: str) -> None:
-    """Let links to other pages lead to them here; what is not shipped loses its link and keeps its words."""
-    leads = True
+def _rewrite_links(tokens: Sequence[Token], page: str) -> None:
+    """Point links at ``/help/`` URLs. Links to files outside the manual become plain text."""
+    url = None
     for token in tokens:
         if token.type == "link_open":
-            leads = _redirect(token, page)
-        if token.type.startswith("link_") and not leads:
+            url = _resolve_link(str(token.attrGet("href")), page)
+            token.attrSet("href", url or "")
+        if token.type.startswith("link_") and url is None:
             token.type, token.tag, token.attrs = "text", "", {}
 
 
-def _redirect(link: Token, page: str) -> bool:
-    target = urlsplit(str(link.attrGet("href")))
+def _resolve_link(href: str, page: str) -> str | None:
+    target = urlsplit(href)
     if target.scheme or target.path.startswith("/") or not target.path:
-        return True
-    there = _normal(PurePosixPath(page).parent / target.path)
-    if there.parts[0] == ".." or there.suffix != ".md" or not (ROOT / there).is_file():
-        return False
-    link.attrSet(
-        "href",
-        address_of(there.with_suffix("").as_posix())
-        + (f"#{target.fragment}" if target.fragment else ""),
-    )
-    return True
-
-
-def _normal(path: PurePosixPath) -> PurePosixPath:
-    parts: list[str] = []
-    for part in path.parts:
-        if part == ".." and parts and parts[-1] != "..":
-            parts.pop()
-        elif part != ".":
-            parts.append(part)
-    return PurePosixPath(*parts)
+        return href
+    path = posixpath.normpath(posixpath.join(posixpath.dirname(page), target.path))
+    if path.startswith("..") or not path.endswith(".md") or not (ROOT / path).is_file():
+        return None
+    return page_url(path.removesuffix(".md")) + (f"#{target.fragment}" if target.fragment else "")

@@ -1,34 +1,38 @@
-"""The pages of the manual."""
+"""The help pages."""
 
 from typing import Any
 
-from django.http import Http404
-from django.utils.functional import cached_property
+from django.http import Http404, HttpRequest, HttpResponse
+from django.shortcuts import redirect
 
 from catalog.views.page import Page
-from portal.help.manual import FIRST, ManualPage, address_of, pages, search
+from portal.help.manual import INDEX, load_navigation, load_pages, page_url, search
+from portal.help.redirects import MOVED_PAGES
 
 
 class HelpPage(Page):
-    """``/help/`` and ``/help/<page>/``; ``?q=`` looks through all of them."""
+    """``/help/`` and ``/help/<page>/``. ``?q=`` searches the whole manual."""
 
     template_name = "portal/help/page.html"
 
-    @cached_property
-    def manual_page(self) -> ManualPage:
-        """The page of the address."""
-        found = pages().get(self.kwargs.get("name", FIRST))
-        if found is None:
-            raise Http404("The manual has no such page.")
-        return found
+    def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
+        """Show the page, or redirect if it has moved."""
+        if new_name := MOVED_PAGES.get(kwargs.get("name", INDEX)):
+            query = request.GET.urlencode()
+            return redirect(page_url(new_name) + (f"?{query}" if query else ""), permanent=True)
+        return self.show()
 
     def context(self) -> dict[str, Any]:
-        """Show it, or what was found."""
-        words = self.request.GET.get("q", "").strip()[:200]
+        """Return the page, the navigation and any search results."""
+        page = load_pages().get(self.kwargs.get("name", INDEX))
+        if page is None:
+            raise Http404("Help page not found.")
+        query = self.request.GET.get("q", "").strip()[:200]
         return {
-            "page": self.manual_page,
-            "crumbs": [("Manual", address_of(FIRST))],
-            "is_first": self.manual_page.name == FIRST,
-            "words": words,
-            "found": search(words),
+            "page": page,
+            "navigation": load_navigation().items(),
+            "crumbs": [("Help", page_url(INDEX))],
+            "is_index": page.name == INDEX,
+            "query": query,
+            "results": search(query),
         }

@@ -5,7 +5,7 @@ import re
 from pathlib import Path
 
 CHECKOUT = Path(__file__).resolve().parents[2]
-TEXT = (CHECKOUT / "docs/threat-model.md").read_text(encoding="utf-8")
+TEXT = (CHECKOUT / "docs/internals/threat-model.md").read_text(encoding="utf-8")
 NAMED = re.compile(r"`(test_\w+)`")
 
 
@@ -22,7 +22,7 @@ def lines_of_attacks():
     sections = TEXT.split("\n## ")[1:]
     for section in sections:
         for line in section.splitlines():
-            if line.startswith("|") and "---" not in line and not line.startswith("| What "):
+            if line.startswith("|") and "---" not in line and not line.startswith("| Threat "):
                 yield line
 
 

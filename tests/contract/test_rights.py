@@ -1,4 +1,4 @@
-"""The Role that docs/operators.md asks for: enough for everything that the portal does, and no more."""
+"""The Role that docs/integrations/kubernetes.md documents grants exactly what Gatehouse needs."""
 
 import re
 from http import HTTPStatus
@@ -14,7 +14,7 @@ from deployments.clients.serving import Predictor, Serving
 from deployments.clients.watching import POD
 from tests.contract.support import AFTER, BEFORE, MISSING, eventually
 
-MANUAL = Path(__file__).resolve().parents[2] / "docs" / "operators.md"
+MANUAL = Path(__file__).resolve().parents[2] / "docs" / "integrations" / "kubernetes.md"
 OTHERS = [
     WorkloadKind.STATEFUL_SET,
     WorkloadKind.DAEMON_SET,

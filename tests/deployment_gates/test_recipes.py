@@ -1,4 +1,4 @@
-"""The recipes of docs/gates.md, sent the way each system sends them."""
+"""The recipes of docs/integrations/ci-gates.md, sent the way each system sends them."""
 
 import json
 import re
@@ -13,7 +13,7 @@ from tests import factories
 from tests.deployment_gates.test_clearance import freeze
 from tests.support.callers import client_of
 
-MANUAL = (Path(__file__).parents[2] / "docs" / "gates.md").read_text(encoding="utf-8")
+MANUAL = (Path(__file__).parents[2] / "docs/integrations/ci-gates.md").read_text(encoding="utf-8")
 
 
 def recipe(heading):

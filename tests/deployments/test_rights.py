@@ -13,7 +13,7 @@ from tests.deployments.ground import run
 from tests.deployments.test_kinds_of_workload import PATHS, make
 from tests.support.wait import wait_for
 
-MANUAL = Path(__file__).resolve().parent.parent.parent / "docs" / "operators.md"
+MANUAL = Path(__file__).resolve().parent.parent.parent / "docs" / "integrations" / "kubernetes.md"
 PATH = re.compile(
     r"/(?:api/v1|apis/(?P<group>[^/]+)/[^/]+)/namespaces/[^/]+(?:/(?P<kind>[a-z]+)(?P<name>/[^/]+)?)?"
 )

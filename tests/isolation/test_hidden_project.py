@@ -105,7 +105,7 @@ def parameter_values(calendar_secrets):
         "environments/name": [scenario.STAGING, "staging"],
         "clusters/name": ["east"],
         "evidence-kinds/name": ["junit"],
-        "help/name": ["secrets"],
+        "help/name": ["administration/secrets"],
         "policies/name": ["standard"],
         "retention/name": ["addresses"],
         "signal-sources/name": [scenario.SOURCE, "prometheus"],

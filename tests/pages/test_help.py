@@ -1,15 +1,24 @@
-"""The manual in the portal: every link leads somewhere, and every page to what is written about it."""
+"""The manual under /help/: links, navigation, search and redirects."""
 
 import re
 
 import pytest
 from django.urls import get_resolver
 
-from portal.help.manual import FIRST, pages, search
-from portal.help.places import PLACES, help_for
+from portal.help.manual import INDEX, load_navigation, load_pages, search
+from portal.help.places import HELP_TOPICS, help_for
 from tests.support.browser import axe_violations
 
 LINK = re.compile(r'href="/help/(?:([^"#]+)/)?(?:#([^"]+))?"')
+
+
+# Every page that 0.1.0, 0.2.0 or the manual before its reorganization had, besides the index and ADRs.
+FORMER_PAGES = """
+    approvers architecture audit-log auditors baseline-policies calendar ci-authors ci/circleci
+    ci/github ci/gitlab ci/jenkins compliance evidence evidence-packs executors gates glossary
+    guarantees models notifications operators performance policies privacy protected-environments
+    sandbox-cluster secrets siem threat-model watching witnesses
+"""
 
 
 def routes(resolver, name=""):
@@ -22,43 +31,44 @@ def routes(resolver, name=""):
 
 def test_every_link_within_the_manual_leads_to_a_page_and_a_heading_that_are_there():
     anchors = {
-        name: set(re.findall(r'<h\d id="([^"]+)"', page.html)) for name, page in pages().items()
+        name: set(re.findall(r'<h\d id="([^"]+)"', page.html))
+        for name, page in load_pages().items()
     }
     assert len(anchors) > 40
     lost = [
         (name, page, anchor)
-        for name, each in pages().items()
+        for name, each in load_pages().items()
         for page, anchor in LINK.findall(each.html)
-        if (page or FIRST) not in anchors or (anchor and anchor not in anchors[page or FIRST])
+        if (page or INDEX) not in anchors or (anchor and anchor not in anchors[page or INDEX])
     ]
     assert lost == []
 
 
 def test_every_page_of_the_portal_leads_to_a_part_of_the_manual_that_is_there():
     known = set(routes(get_resolver()))
-    assert [each for each in PLACES if not any(name.startswith(each) for name in known)] == []
-    for place in PLACES.values():
+    assert [each for each in HELP_TOPICS if not any(name.startswith(each) for name in known)] == []
+    for place in HELP_TOPICS.values():
         name, _, anchor = place.partition("#")
-        assert name in pages()
-        assert not anchor or f'id="{anchor}"' in pages()[name].html, place
-    assert help_for("deployments:findings") == "/help/watching/#what-is-found"
+        assert name in load_pages()
+        assert not anchor or f'id="{anchor}"' in load_pages()[name].html, place
+    assert help_for("deployments:findings") == "/help/guides/drift/#findings"
     assert help_for("nothing") == "/help/"
 
 
 def test_words_are_found_where_they_are_explained():
-    assert search("compensating control")[0].page == "glossary"
-    assert search("change window")[0].page == "calendar"
-    rollout = next(each for each in search("rollout") if each.page == "glossary")
-    assert rollout.excerpt.startswith("… Rollout what a cluster does")
+    assert search("compensating control")[0].page == "reference/glossary"
+    assert search("change window")[0].page == "guides/calendar"
+    rollout = next(each for each in search("rollout") if each.page == "reference/glossary")
+    assert rollout.excerpt.startswith("… Rollout The replacement of")
     assert search("") == search("never written anywhere") == []
 
 
 @pytest.mark.django_db
 def test_the_manual_is_read_and_searched_in_the_portal(world, as_):
     client = as_("tom")
-    page = client.get("/change-requests/").content.decode()
-    assert 'href="/help/approvers/"' in page
-    assert "What you sign" in client.get("/help/approvers/").content.decode()
+    page = client.get("/").content.decode()
+    assert 'href="/help/guides/approvals/"' in page
+    assert "Separation of duties" in client.get("/help/guides/approvals/").content.decode()
     found = client.get("/help/", {"q": "<b>freeze"}).content.decode()
     assert "&lt;b&gt;freeze" in found
     assert "<b>freeze" not in found
@@ -70,10 +80,36 @@ def test_axe_finds_nothing_in_the_manual(page, shared_world, live_server, client
     client.force_login(shared_world.priya)
     cookie = client.cookies["sessionid"].value
     page.context.add_cookies([{"name": "sessionid", "value": cookie, "url": live_server.url}])
-    for address in ("/help/", "/help/evidence/", "/help/?q=freeze"):
+    for address in ("/help/", "/help/reference/evidence-formats/", "/help/?q=freeze"):
         page.goto(address)
         assert axe_violations(page) == []
 
 
 def test_the_search_finds_signs_as_they_are_written():
     assert search("drift.columns.<name>")
+
+
+def test_navigation_lists_every_topic_once():
+    listed = [page.name for topics in load_navigation().values() for page in topics]
+    topics = [name for name in load_pages() if "/" in name and not name.startswith("adr/")]
+    assert sorted(listed) == sorted(topics)
+
+
+@pytest.mark.django_db
+def test_navigation_marks_the_current_page_and_markers_are_hidden(world, as_):
+    html = " ".join(as_("tom").get("/help/reference/settings/").content.decode().split())
+    assert re.findall(r"<details open> <summary>(.*?)</summary>", html) == ["Reference"]
+    assert 'href="/help/reference/settings/" aria-current="page"' in html
+    assert "<code>SECRET_KEY</code>" in html
+    assert "end generated" not in html
+
+
+@pytest.mark.django_db
+def test_former_pages_redirect_to_existing_pages(world, as_):
+    client = as_("tom")
+    current_urls = {page.url for page in load_pages().values()}
+    for name in FORMER_PAGES.split():
+        response = client.get(f"/help/{name}/")
+        assert response.status_code == 301, name
+        assert response["Location"] in current_urls, name
+    assert client.get("/help/gates/?q=argo")["Location"] == "/help/integrations/ci-gates/?q=argo"

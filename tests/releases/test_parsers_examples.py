@@ -1,4 +1,4 @@
-"""The examples of docs/evidence.md are evidence."""
+"""The examples of docs/reference/evidence-formats.md are evidence."""
 
 import io
 import re
@@ -10,7 +10,9 @@ from releases.parsers.dvc import DvcParser
 from releases.parsers.junit import JUnitParser
 from releases.parsers.metrics import MetricsParser
 
-PAGE = (Path(__file__).parents[2] / "docs" / "evidence.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[2] / "docs/reference/evidence-formats.md").read_text(
+    encoding="utf-8"
+)
 
 
 def example(kind):

@@ -1,4 +1,4 @@
-"""The examples of docs/policies.md are policies, and what it says about expressions is so."""
+"""The example policies and expressions in the manual are valid."""
 
 import json
 import re
@@ -13,10 +13,11 @@ from releases.gates.engine import compile_rule
 from releases.outcomes import EvidenceOutcome, GateVerdict
 from releases.policy_document import Policy, validate
 
-PAGE = (Path(__file__).parents[2] / "docs" / "policies.md").read_text(encoding="utf-8")
+DOCS = Path(__file__).parents[2] / "docs"
+PAGE = (DOCS / "guides" / "policies.md").read_text(encoding="utf-8")
+REFERENCE = (DOCS / "reference" / "policy.md").read_text(encoding="utf-8")
 BLOCKS = re.findall(r"```json\n(.*?)```", PAGE, re.DOTALL)
 EXAMPLES = [json.loads(text) for text in BLOCKS if '"schema"' in text]
-"""The other blocks show a part of a policy."""
 NOW = datetime(2026, 1, 1, tzinfo=UTC)
 FACTS = {
     "junit": {"tests": 412, "passed": 410, "failed": 0, "errors": 0, "skipped": 2, "failures": []},
@@ -57,7 +58,7 @@ def test_an_example_lets_a_good_release_through_and_a_silent_one_not(document):
 
 
 def test_the_useful_expressions_are_rules():
-    table = PAGE.split("**Useful expressions**")[1].split("\n\n")[1]
+    table = REFERENCE.split("### Example expressions")[1].split("\n\n")[1]
     rules = [match.replace("\\|", "|") for match in re.findall(r"\| `(.*?)`(?: \||,)", table)]
     assert len(rules) == 7
     for rule in rules:

@@ -152,7 +152,7 @@ def _change(value, chance):
 
 
 def test_the_facts_of_every_kind_are_on_the_page_of_the_manual():
-    page = (Path(__file__).parents[2] / "docs" / "evidence.md").read_text("utf-8")
+    page = (Path(__file__).parents[2] / "docs/reference/evidence-formats.md").read_text("utf-8")
     for kind in KINDS.values():
         assert f"\n## `{kind.kind}`" in page, kind.kind
         missing = [name for name in kind.facts if not re.search(rf"`{name}[`.\[]", page)]

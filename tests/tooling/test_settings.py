@@ -8,6 +8,7 @@ import yaml
 CHECKOUT = Path(__file__).resolve().parent.parent.parent
 COMPOSE = yaml.safe_load((CHECKOUT / "docker-compose.yml").read_text())
 READ_BY = [*CHECKOUT.glob("portal/settings/*.py"), *CHECKOUT.glob("audit/**/*.py")]
+MANUAL = [page for page in CHECKOUT.glob("docs/**/*.md") if page.parent.name != "adr"]
 OF_MAKE_RUN = {"MLFLOW_TRACKING_URI", "SANDBOX_CLUSTER_URL", "SANDBOX_CLUSTER_CREDENTIALS"}
 """The demo's; nobody sets them by hand."""
 OF_OTHERS = re.compile(
@@ -26,8 +27,7 @@ def read():
 
 def documented():
     """The names that stand in the operators' table of settings."""
-    page = (CHECKOUT / "docs" / "operators.md").read_text()
-    table = page.partition("\n## Settings\n")[2].partition("\n## ")[0]
+    table = (CHECKOUT / "docs" / "reference" / "settings.md").read_text()
     cells = [line.split("|")[1] for line in table.splitlines() if line.startswith("| `")]
     return {name for cell in cells for name in re.findall(r"`([A-Z0-9_]+)`", cell)}
 
@@ -53,7 +53,7 @@ def words_of(pages):
 
 
 def test_every_setting_that_is_read_is_documented():
-    assert read() - words_of(CHECKOUT.glob("docs/*.md")) <= OF_MAKE_RUN
+    assert read() - words_of(MANUAL) <= OF_MAKE_RUN
 
 
 def test_every_setting_in_the_operators_table_is_read():
@@ -66,5 +66,5 @@ def test_every_variable_of_the_containers_is_read():
 
 def test_what_compose_takes_from_its_env_file_is_documented():
     taken = re.findall(r"\$\{([A-Z0-9_]+)", (CHECKOUT / "docker-compose.yml").read_text())
-    pages = words_of([*CHECKOUT.glob("docs/*.md"), *CHECKOUT.glob("docker/*/README.md")])
+    pages = words_of([*MANUAL, *CHECKOUT.glob("docker/*/README.md")])
     assert {setting_of(name) for name in taken} <= pages

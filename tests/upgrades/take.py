@@ -209,7 +209,7 @@ def main() -> None:
     keep(given.checkout / ".gatehouse", place)
     schema = (given.checkout / "docs" / "openapi.json").read_bytes()
     (place / SCHEMA).write_bytes(gzip.compress(schema, mtime=0))
-    shutil.copy(given.checkout / "docs" / "ci-authors.md", place / GUIDE)
+    shutil.copy(given.checkout / "docs" / "integrations" / "ci-pipelines.md", place / GUIDE)
     client = (given.checkout / "integrations" / "cli" / "gatehouse.py").read_bytes()
     (place / CLIENT).write_bytes(gzip.compress(client, mtime=0))
 

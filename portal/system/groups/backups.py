@@ -40,7 +40,7 @@ def _parts() -> Iterator[Part]:
 def _last_backup() -> Part:
     noted = Event.objects.filter(type__in=[PortalEvent.BACKED_UP, PortalEvent.BACKUP_FAILED])
     last = noted.order_by("-recorded_at").values_list("type", "recorded_at").first()
-    name, manual = "Last backup", f"{reverse('portal:help-page', args=['operators'])}#backup"
+    name, manual = "Last backup", reverse("portal:help-page", args=["administration/backup"])
     if last is None:
         return Part(
             name=name,

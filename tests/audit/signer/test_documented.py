@@ -1,4 +1,4 @@
-"""What docs/audit-log.md says one can do by hand."""
+"""The commands that the manual gives for verifying and operating the audit log."""
 
 import re
 import subprocess
@@ -9,7 +9,9 @@ import pytest
 from audit.models import Leaf
 from tests.support.log import sequence, write
 
-TEXT = (Path(__file__).resolve().parents[3] / "docs" / "audit-log.md").read_text()
+DOCS = Path(__file__).resolve().parents[3] / "docs"
+PAGES = ("guides/verifying-the-log.md", "administration/log-signing.md", "administration/backup.md")
+TEXT = "\n".join((DOCS / page).read_text() for page in PAGES)
 BY_HAND = next(
     block for block in re.findall(r"```sh\n(.*?)```", TEXT, re.DOTALL) if "vkey" in block
 )

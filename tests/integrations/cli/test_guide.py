@@ -1,4 +1,4 @@
-"""The commands of docs/ci-authors.md, run as they are typed there."""
+"""The commands of docs/integrations/ci-pipelines.md, run as they are typed there."""
 
 import sys
 
@@ -25,7 +25,9 @@ def test_the_guides_commands_take_a_build_to_a_change_request(world, live_server
     done = run(
         "unset -f git crane; set -eu",
         f'python3() {{ {sys.executable} "$@"; }}',
-        GUIDE.commands("The client", "Register what was built", "Seal and ask"),
+        GUIDE.commands(
+            "Install the CLI", "Register artifacts", "Create a release and submit a request"
+        ),
         cwd=tmp_path,
         GATEHOUSE_URL=live_server.url,
         GATEHOUSE_PROJECT="payments",

@@ -27,7 +27,7 @@ from tests.support.issuer import AUDIENCE, Issuer
 pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.slow]
 
 OURS = {"repository_id": "777", "repository_owner_id": "4242"}
-DOCS = Path(__file__).parents[3] / "docs" / "ci"
+DOCS = Path(__file__).parents[3] / "docs" / "integrations"
 MAKEFILE = """
 images:
 \t@mkdir -p reports/api reports/worker
@@ -144,7 +144,8 @@ def carried_out(request):
 def test_a_pipeline_does_what_its_page_says(kind, world, live_server, issuer, source, tmp_path):
     (file,) = Path(pipelines.__file__).parent.glob(f"{kind}.*")
     text = file.read_text(encoding="utf-8")
-    assert text in (DOCS / f"{kind}.md").read_text(encoding="utf-8"), "the page shows this pipeline"
+    (page,) = DOCS.glob(f"{kind}*.md")
+    assert text in page.read_text(encoding="utf-8"), "the page shows this pipeline"
     trust(
         world.machine, issuer=issuer.url, kind="github", claims=OURS, by=factories.person("oskar")
     )

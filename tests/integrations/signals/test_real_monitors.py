@@ -25,7 +25,7 @@ from tests.deployments.ground import Ground
 from tests.support.wait import wait_for
 
 EXAMPLE = "https://gatehouse.example.com"
-MANUAL = (ROOT / "docs" / "watching.md").read_text()
+MANUAL = (ROOT / "docs" / "integrations" / "alerts.md").read_text()
 DASHBOARD = json.loads((ROOT / "docker" / "grafana" / "gatehouse.json").read_text())
 
 pytestmark = pytest.mark.skipif(

@@ -1,0 +1,1 @@
+"""Generate the manual's reference tables from the code: ``python -m devkit.docs``."""

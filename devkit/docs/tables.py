@@ -1,0 +1,82 @@
+"""Reference tables for roles, evidence kinds and the CLI, and the example pipelines."""
+
+import argparse
+from importlib.resources import files
+
+from catalog.models import Environment, Project, User
+from catalog.permissions import ENVIRONMENT_PERMISSIONS, Permission, PortalPermission
+from catalog.roles import BUILT_IN_ROLES
+from devkit.docs.markdown import format_table
+from integrations.ci_identity import pipelines
+from integrations.cli.gatehouse import COMMANDS, for_every_command
+from releases.parsers.known import kinds_to_send
+
+
+def render_roles() -> str:
+    """Return the built-in roles."""
+    rows = ((role.title, f"`{role.slug}`", role.description) for role in BUILT_IN_ROLES)
+    return format_table(("Role", "Slug", "Description"), rows)
+
+
+def render_permissions() -> str:
+    """Return each project permission with the built-in roles that have it."""
+    labels = _permission_labels()
+    rows = (
+        (
+            f"`{permission.codename}`",
+            labels[permission.codename],
+            "Environment" if permission in ENVIRONMENT_PERMISSIONS else "Project",
+            ", ".join(
+                role.title for role in BUILT_IN_ROLES if permission.codename in role.permissions
+            ),
+        )
+        for permission in Permission
+    )
+    return format_table(("Permission", "Description", "Scope", "Built-in roles"), rows)
+
+
+def render_global_permissions() -> str:
+    """Return the permissions that apply across projects."""
+    labels = _permission_labels()
+    codenames = (permission.partition(".")[2] for permission in PortalPermission)
+    rows = ((f"`{codename}`", labels[codename]) for codename in codenames)
+    return format_table(("Permission", "Description"), rows)
+
+
+def _permission_labels() -> dict[str, str]:
+    labels = {"add_project": "Create projects", "view_project": "View the project"}  # Django's own
+    for model in (Project, Environment, User):
+        labels |= {codename: str(label) for codename, label in model._meta.permissions}
+    return labels
+
+
+def render_evidence_kinds() -> str:
+    """Return the built-in evidence kinds with their formats."""
+    rows = ((f"`{kind.kind}`", kind.title, kind.hint) for kind in kinds_to_send())
+    return format_table(("Kind", "Name", "Formats"), sorted(rows))
+
+
+def render_pipeline(filename: str, language: str) -> str:
+    """Return an example pipeline, as the service account page shows it."""
+    return f"```{language}\n{(files(pipelines) / filename).read_text(encoding='utf-8')}```"
+
+
+def render_cli() -> str:
+    """Return the global options, then one section per command."""
+    parts = ["## Global options", _format_arguments(for_every_command())]
+    for name, (action, add_arguments) in COMMANDS.items():
+        parts += [f"## `gatehouse {name}`", (action.__doc__ or "").partition("\n")[0]]
+        if add_arguments:
+            parser = argparse.ArgumentParser(add_help=False)
+            add_arguments(parser)
+            parts.append(_format_arguments(parser))
+    return "\n\n".join(parts)
+
+
+def _format_arguments(parser: argparse.ArgumentParser) -> str:
+    rows = []
+    for action in parser._actions:  # noqa: SLF001 -- argparse has no public way to list arguments
+        value = "|".join(action.choices or ()) or str(action.metavar or action.dest.upper())
+        usage = [*action.option_strings, *([] if action.nargs == 0 else [value])]
+        rows.append((f"`{' '.join(usage)}`", "yes" if action.required else "", action.help or ""))
+    return format_table(("Argument", "Required", "Description"), rows)

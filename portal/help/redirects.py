@@ -1,0 +1,37 @@
+"""Former names of manual pages. Their ``/help/`` URLs redirect to the current pages."""
+
+from typing import Final
+
+MOVED_PAGES: Final = {
+    "approvers": "guides/approvals",
+    "architecture": "internals/architecture",
+    "audit-log": "internals/audit-log",
+    "auditors": "guides/audit-log",
+    "baseline-policies": "guides/baseline-policies",
+    "calendar": "guides/calendar",
+    "ci-authors": "integrations/ci-pipelines",
+    "ci/circleci": "integrations/circleci",
+    "ci/github": "integrations/github-actions",
+    "ci/gitlab": "integrations/gitlab-ci",
+    "ci/jenkins": "integrations/jenkins",
+    "compliance": "guides/compliance",
+    "evidence-packs": "guides/evidence-packs",
+    "evidence": "guides/evidence",
+    "executors": "integrations/deployment-targets",
+    "gates": "integrations/ci-gates",
+    "glossary": "reference/glossary",
+    "guarantees": "internals/guarantees",
+    "models": "integrations/mlflow",
+    "notifications": "integrations/notifications",
+    "operators": "administration/installation",
+    "performance": "internals/performance",
+    "policies": "guides/policies",
+    "privacy": "administration/privacy",
+    "protected-environments": "guides/protected-environments",
+    "sandbox-cluster": "internals/sandbox-cluster",
+    "secrets": "administration/secrets",
+    "siem": "integrations/siem",
+    "threat-model": "internals/threat-model",
+    "watching": "guides/drift",
+    "witnesses": "administration/witnesses",
+}

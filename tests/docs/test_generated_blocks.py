@@ -1,0 +1,41 @@
+"""The reference tables in docs/ match the code."""
+
+import pytest
+
+from devkit.docs.pages import BLOCK, DOCS, RENDERERS, outdated_pages
+from devkit.docs.settings import read_defaults
+
+
+def test_generated_blocks_are_current():
+    assert list(outdated_pages(DOCS)) == [], "Run: python -m devkit.docs"
+
+
+def test_every_renderer_is_used_once():
+    used = [name for page in DOCS.rglob("*.md") for name in BLOCK.findall(page.read_text())]
+    assert sorted(used) == sorted(RENDERERS)
+
+
+def test_stale_block_is_replaced_and_surrounding_text_is_kept(tmp_path):
+    page = tmp_path / "page.md"
+    page.write_text("Before\n<!-- generated: roles -->\nstale\n<!-- end generated -->\nAfter\n")
+    text = outdated_pages(tmp_path)[page]
+    assert text.startswith("Before\n")
+    assert text.endswith("\nAfter\n")
+    assert "stale" not in text
+    assert "`release-manager`" in text
+
+
+@pytest.mark.parametrize(
+    ("name", "default"),
+    [
+        ("SECRET_KEY", "**required**"),
+        ("ALLOWED_HOSTS", "**required**"),
+        ("OUTGOING_ALLOWED_HOSTS", ""),
+        ("TRUSTED_PROXIES", "`0`"),
+        ("EVIDENCE_MAX_BYTES", "`33554432`"),
+        ("EVIDENCE_ROOT", "`.gatehouse/evidence`"),
+        ("CACHE_URL", "same as `REDIS_URL`"),
+    ],
+)
+def test_setting_default_is_read_from_the_source(name, default):
+    assert read_defaults()[name] == default
