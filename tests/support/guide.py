@@ -1,11 +1,11 @@
-"""docs/ci-authors.md as a pipeline: its commands as they are typed there, run by a shell."""
+"""docs/integrations/ci-pipelines.md as a pipeline: its commands as they are typed there, run by a shell."""
 
 import re
 import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
-TODAYS = Path(__file__).parents[2] / "docs" / "ci-authors.md"
+TODAYS = Path(__file__).parents[2] / "docs" / "integrations" / "ci-pipelines.md"
 
 # What a pipeline has besides the portal.
 STAND_INS = """
