@@ -1,5 +1,5 @@
-# Fast things before the commit; types, layers and tests are in `make lint` and `make test`.
-# The tools are those of requirements/dev.lock, so that both always agree.
+# Fast checks only. Types and import layers are checked by `make lint`, and tests run in `make test`.
+# The hooks use the tools from requirements/dev.lock, so their versions always match.
 default_language_version:
   python: python3
 repos:
@@ -31,7 +31,7 @@ repos:
         language: system
         files: (^|/)templates/.*\.html$
       - id: locks-name-no-host
-        name: no lock names a package index
+        name: lock files contain no package index URLs
         entry: "://"
         language: pygrep
         files: ^requirements/.*\.lock$

@@ -1,5 +1,5 @@
 # syntax=docker/dockerfile:1
-# Two images from one file: `gatehouse` (the default, for every process of the portal) and `mlflow`.
+# Builds two images: `gatehouse` (the default, used by all Gatehouse processes) and `mlflow`.
 
 FROM python:3.11-slim-bookworm AS builder
 ENV PYTHONDONTWRITEBYTECODE=1 UV_PYTHON_DOWNLOADS=never UV_LINK_MODE=copy
@@ -58,13 +58,13 @@ ENV PATH=/opt/gatehouse/bin:$PATH \
     MLFLOW_CREDENTIALS_DIR=/etc/gatehouse/credentials/models \
     WEB_THREADS=8 \
     LOG_JSON=True
-# Checkpoints go into a Git repository, which is often reached by SSH.
+# Needed to push checkpoints to a Git repository, often over SSH.
 RUN apt-get update && apt-get install --yes --no-install-recommends git openssh-client \
  && rm -rf /var/lib/apt/lists/*
 WORKDIR /app
 COPY --from=packages /opt/gatehouse /opt/gatehouse
 COPY . /app
-# The static files are part of the image. The addresses lead nowhere: nothing is asked of them.
+# Collect static files at build time. The URLs are placeholders and are never contacted.
 RUN SECRET_KEY=only-for-collectstatic PRIVACY_KEY=only-for-collectstatic ALLOWED_HOSTS=localhost \
     DATABASE_URL=postgresql://localhost/none REDIS_URL=redis://localhost/0 \
       python manage.py collectstatic --no-input --verbosity 0 \

@@ -1,6 +1,6 @@
-# The whole portal as containers:  docker/make-secrets.sh && docker compose up --build
+# Run Gatehouse in containers:  docker/make-secrets.sh && docker compose up --build
 # Then:  docker compose exec web python manage.py create_admin USERNAME
-# What an installation sets stands in .env; docs/operators.md says what.
+# Put your settings in .env. See docs/operators.md.
 name: gatehouse
 
 x-hardened: &hardened
@@ -8,7 +8,7 @@ x-hardened: &hardened
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  # In memory, so it has a bound. Uploads pass through it.
+  # /tmp is in memory, so its size is limited. Uploads are buffered here.
   tmpfs: ["/tmp:size=1g,mode=1777"]
 
 x-gatehouse: &gatehouse
@@ -20,12 +20,12 @@ x-gatehouse: &gatehouse
   user: "10001:10001"
   environment: &environment
     DJANGO_SETTINGS_MODULE: portal.settings.production
-    # MLflow's webhooks reach the portal as `web`.
+    # MLflow sends webhooks to the host name `web`.
     ALLOWED_HOSTS: "${GATEHOUSE_HOST:-localhost},localhost,127.0.0.1,web"
     CSRF_TRUSTED_ORIGINS: "${GATEHOUSE_URL:-http://localhost:8000}"
     PUBLIC_URL: "${GATEHOUSE_URL:-http://localhost:8000}"
-    # Set to True behind a proxy that speaks TLS and sends X-Forwarded-Proto; and how many proxies stand
-    # there, each of which appends to X-Forwarded-For.
+    # Set SECURE_SSL_REDIRECT to True behind a proxy that terminates TLS and sends X-Forwarded-Proto.
+    # TRUSTED_PROXIES is the number of proxies that append to X-Forwarded-For.
     SECURE_SSL_REDIRECT: "${SECURE_SSL_REDIRECT:-False}"
     TRUSTED_PROXIES: "${TRUSTED_PROXIES:-0}"
     SECRET_KEY_FILE: /run/secrets/secret_key
@@ -33,13 +33,13 @@ x-gatehouse: &gatehouse
     DATABASE_URL_FILE: /run/secrets/database_url
     REDIS_URL_FILE: /run/secrets/redis_url
     CACHE_URL_FILE: /run/secrets/cache_url
-    # Hosts inside the network that may be called; public ones need no entry.
+    # Internal hosts that Gatehouse may connect to. Public hosts need no entry.
     OUTGOING_ALLOWED_HOSTS: "${OUTGOING_ALLOWED_HOSTS:-mlflow}"
-    # Such as /etc/gatehouse/witnesses/policy; docs/witnesses.md says what is in them.
+    # For example /etc/gatehouse/witnesses/policy. See docs/witnesses.md for the file formats.
     WITNESS_POLICY_FILE: "${WITNESS_POLICY_FILE:-}"
     TIMESTAMP_ROOTS_FILE: "${TIMESTAMP_ROOTS_FILE:-}"
   secrets: [secret_key, privacy_key, database_url, redis_url, cache_url]
-  # Of the audit log the portal reads what the signer publishes.
+  # Only the signer writes the published audit log, so it is mounted read-only here.
   volumes:
     - evidence:/var/lib/gatehouse/evidence
     - packs:/var/lib/gatehouse/packs
@@ -49,7 +49,7 @@ x-gatehouse: &gatehouse
     migrate: {condition: service_completed_successfully}
     valkey: {condition: service_healthy}
 
-# The server that sends mail.
+# Outgoing mail server.
 x-mail: &mail
   DEFAULT_FROM_EMAIL: "${DEFAULT_FROM_EMAIL:-gatehouse@localhost}"
   EMAIL_HOST: "${EMAIL_HOST:-localhost}"
@@ -67,7 +67,7 @@ services:
       POSTGRES_USER: postgres
       POSTGRES_PASSWORD_FILE: /run/secrets/postgres_password
       POSTGRES_INITDB_ARGS: "--encoding=UTF8 --locale=C.UTF-8"
-      # Below the volume's mount point, as the image wants it since version 18.
+      # Since version 18, the image requires a subdirectory of the volume's mount point.
       PGDATA: /var/lib/postgresql/18/docker
     secrets:
       - postgres_password
@@ -83,7 +83,7 @@ services:
     shm_size: 256mb
     stop_grace_period: 60s
     healthcheck:
-      # Over TCP: while the init scripts run, the server listens on its socket only.
+      # Check over TCP, because the server listens only on its Unix socket while the init scripts run.
       test: ["CMD", "pg_isready", "--host=127.0.0.1", "--username=postgres", "--dbname=gatehouse"]
       interval: 5s
       timeout: 5s
@@ -94,7 +94,7 @@ services:
     <<: *hardened
     image: valkey/valkey:9-bookworm
     user: "999:999"
-    # The configuration is a file in memory: the password is in no process table.
+    # Write the configuration to a file in memory to keep the password off the command line.
     command:
       - sh
       - -c
@@ -132,7 +132,7 @@ services:
       <<: *environment
       METRICS_TOKEN_FILE: /run/secrets/metrics_token
     secrets: [secret_key, privacy_key, database_url, redis_url, cache_url, metrics_token]
-    # With the secrets by which it knows MLflow's webhooks and the calls of CI systems.
+    # Includes the secrets that authenticate MLflow webhooks and requests from CI systems.
     volumes:
       - evidence:/var/lib/gatehouse/evidence
       - packs:/var/lib/gatehouse/packs
@@ -164,10 +164,10 @@ services:
       - --loglevel=INFO
     environment:
       <<: [*environment, *mail]
-      # A stopping worker puts back what it could not finish.
+      # A worker that is shutting down requeues its unfinished tasks.
       REMAP_SIGTERM: SIGQUIT
-      # Where checkpoints are kept, such as s3://bucket/prefix (docs/witnesses.md). Credentials and
-      # certificates lie in docker/checkpoints, seen below /etc/gatehouse/checkpoints.
+      # Where to store checkpoints, such as s3://bucket/prefix (docs/witnesses.md). Put credentials and
+      # certificates in docker/checkpoints, which is mounted at /etc/gatehouse/checkpoints.
       CHECKPOINT_STORE: "${CHECKPOINT_STORE:-audit.fallbacks.locked_bucket.LockedBucket}"
       CHECKPOINT_STORE_PLACE: "${CHECKPOINT_STORE_PLACE:-}"
       CHECKPOINT_S3_ENDPOINT: "${CHECKPOINT_S3_ENDPOINT:-}"
@@ -176,12 +176,12 @@ services:
       CHECKPOINT_S3_CA_FILE: "${CHECKPOINT_S3_CA_FILE:-}"
       CHECKPOINT_S3_LOCK_MODE: "${CHECKPOINT_S3_LOCK_MODE:-COMPLIANCE}"
       CHECKPOINT_S3_LOCK_DAYS: "${CHECKPOINT_S3_LOCK_DAYS:-400}"
-      # A working copy that each checkpoint is committed to, below /var/lib/gatehouse/checkpoints.
+      # A Git working copy under /var/lib/gatehouse/checkpoints. Each checkpoint is committed to it.
       CHECKPOINT_GIT_DIRECTORY: "${CHECKPOINT_GIT_DIRECTORY:-}"
-      # Who gets checkpoints by mail.
+      # Recipients of checkpoint emails.
       CHECKPOINT_MAIL_TO: "${CHECKPOINT_MAIL_TO:-}"
-    # Workers build evidence packs, so they alone hold the key that signs them; and they carry out, so they
-    # alone hold what opens clusters, executors and training tools.
+    # Only workers have the key that signs evidence packs, and the full set of credentials for
+    # clusters, executors and training tools.
     volumes:
       - evidence:/var/lib/gatehouse/evidence
       - packs:/var/lib/gatehouse/packs
@@ -210,7 +210,7 @@ services:
       retries: 3
       start_period: 60s
 
-  # Puts committed events into the tree of the audit log. Needs neither Django nor the broker.
+  # Appends committed events to the audit log's Merkle tree. Needs neither Django nor the broker.
   sequencer:
     <<: *gatehouse
     command: ["python", "-m", "audit.sequencer"]
@@ -229,7 +229,7 @@ services:
       timeout: 5s
       retries: 3
 
-  # Signs and publishes the log: the only one that holds the key, and a memory that no database restores.
+  # Signs and publishes the log. Only the signer has the key, and its state is kept outside the database.
   signer:
     <<: *gatehouse
     command: ["python", "-m", "audit.signer"]
@@ -242,21 +242,21 @@ services:
     volumes: ["log:/var/lib/gatehouse/log", "signer:/var/lib/gatehouse/signer"]
     depends_on: *migrated
     healthcheck:
-      # There is a sign of life to be signed every hour, in the newest log if one was opened anew.
+      # A heartbeat is signed every hour. If the log was reopened, it is in the newest log.
       test: ["CMD-SHELL", "find /var/lib/gatehouse/log -name checkpoint -mmin -90 | grep -q ."]
       interval: 60s
       timeout: 5s
       retries: 3
       start_period: 90m
 
-  # Carries checkpoints to witnesses and to the time-stamp authority (docs/witnesses.md). Has no key.
+  # Sends checkpoints to witnesses and the timestamp authority (docs/witnesses.md). Has no signing key.
   courier:
     <<: *gatehouse
     command: ["python", "manage.py", "courier"]
     environment:
       <<: *environment
       DATABASE_SIGNER_URL_FILE: /run/secrets/database_signer_url
-      # What lies in docker/witnesses is seen below /etc/gatehouse/witnesses.
+      # docker/witnesses is mounted at /etc/gatehouse/witnesses.
       TIMESTAMP_URL: "${TIMESTAMP_URL:-}"
     secrets: [secret_key, privacy_key, database_url, database_signer_url, redis_url, cache_url]
     healthcheck:
@@ -265,7 +265,7 @@ services:
       timeout: 5s
       retries: 3
 
-  # Sends the sealed log to SIEMs and log servers (docs/siem.md). It alone sees their secrets.
+  # Streams the audit log to SIEMs and log servers (docs/siem.md). Only this service has their secrets.
   streamer:
     <<: *gatehouse
     command: ["python", "manage.py", "streamer"]
@@ -279,7 +279,7 @@ services:
       timeout: 5s
       retries: 3
 
-  # Tells people and systems what happened (docs/notifications.md). It alone sees the secrets of channels.
+  # Sends notifications (docs/notifications.md). Only this service has the channel secrets.
   notifier:
     <<: *gatehouse
     command: ["python", "manage.py", "notifier"]
@@ -294,7 +294,7 @@ services:
       timeout: 5s
       retries: 3
 
-  # Follows what runs on the clusters (docs/watching.md). Another one may stand by.
+  # Monitors the live state of clusters (docs/watching.md). A second instance can run as a standby.
   watcher:
     <<: *gatehouse
     command: ["python", "manage.py", "watcher"]
@@ -317,11 +317,11 @@ services:
     environment:
       MLFLOW_DISABLE_TELEMETRY: "true"
       GIT_PYTHON_REFRESH: quiet
-      # The names by which it may be called; it refuses all others.
+      # MLflow rejects requests for any other host name.
       MLFLOW_SERVER_ALLOWED_HOSTS: "${MLFLOW_ALLOWED_HOSTS:-mlflow:5000,localhost:*,127.0.0.1:*}"
-      # Files of models pass through here, and they are too large for memory.
+      # Model files are buffered here because they are too large for memory.
       TMPDIR: /var/lib/mlflow/tmp
-      # Webhooks to the portal stay inside this network:  http://web:8000/api/v1/mlflow-webhooks/…/
+      # Webhooks to Gatehouse stay inside this network:  http://web:8000/api/v1/mlflow-webhooks/…/
       MLFLOW_WEBHOOK_ALLOWED_SCHEMES: http,https
       MLFLOW_WEBHOOK_ALLOW_PRIVATE_IPS: "true"
     secrets: [mlflow_password, mlflow_webhook_key]

@@ -1,5 +1,5 @@
 #!/usr/bin/env python
-"""Django's command line. In the checkout it finds the services of a running `make run`."""
+"""Django's command-line utility. In a checkout, it connects to the services of `make run`."""
 
 import sys
 

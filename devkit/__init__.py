@@ -1,1 +1,1 @@
-"""The portal on one machine: the launcher, the sandbox cluster and the demo. Not in the production image."""
+"""Local development tools: the launcher, sandbox cluster and demo. Not in the production image."""

@@ -1,8 +1,8 @@
-"""The demo's management commands."""
+"""App configuration, needed for the demo's management commands."""
 
 from django.apps import AppConfig
 
 
 class DevkitConfig(AppConfig):
     name = "devkit"
-    verbose_name = "The portal on one machine"
+    verbose_name = "Development kit"

@@ -1,8 +1,8 @@
-"""`gatehouse`: the command that the package installs.
+"""Entry point of the `gatehouse` console script.
 
-``gatehouse run`` starts the whole portal on this machine, ``gatehouse manage …`` is Django's command line.
-``gatehouse register``, ``release``, ``request`` and their like are the client for pipelines, which loads
-nothing of the portal. ``gatehouse --version`` prints the version.
+``gatehouse run`` starts Gatehouse locally, and ``gatehouse manage …`` runs a Django management
+command. ``gatehouse register``, ``release``, ``request`` and the other pipeline commands run the
+CLI client, which imports no server code. ``gatehouse --version`` prints the version.
 """
 
 import sys
@@ -11,11 +11,11 @@ from integrations.cli import gatehouse as client
 
 
 def main() -> int:
-    """Run what the command line names."""
+    """Dispatch to the CLI client, Django or the launcher, and return the exit status."""
     if sys.argv[1:2] and sys.argv[1] in (*client.COMMANDS, "--version"):
         return client.main()
     if sys.argv[1:2] == ["manage"]:
-        from portal.manage import main as manage  # noqa: PLC0415 -- the client starts without it
+        from portal.manage import main as manage  # noqa: PLC0415 -- the CLI client does not need this
 
         manage(sys.argv[2:], called="gatehouse manage")
         return 0

@@ -9,7 +9,7 @@ from deployments.executors.work import MAX_POLL_INTERVAL
 
 
 def deploy_and_wait(number: int, *, worker: str) -> None:
-    """Take turns until the deployment ends or waits for longer than a poll, such as for a person."""
+    """Run the deployment until it ends or has to wait longer than a poll interval, such as for a user."""
     while resume_at := carry_out(number, worker=worker):
         delay = resume_at - timezone.now()
         if delay > MAX_POLL_INTERVAL:

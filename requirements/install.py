@@ -1,9 +1,10 @@
-"""Fill ``.venv`` from the hashed locks: ``python3 requirements/install.py devkit|dev``.
+"""Install the hashed lock files into ``.venv``: ``python3 requirements/install.py devkit|dev``.
 
-Standard library only, since it runs before anything is installed. pip installs uv, uv installs the
-lock; where uv cannot (an unusual platform, a package index only pip is configured for), pip does
-the whole job more slowly. A stamp in ``.venv`` holds the digest of what was installed, so that a
-second call costs nothing and a changed lock is noticed whatever its file times say.
+Uses only the standard library, because it runs before anything is installed. pip installs uv, and
+uv installs the lock file. If uv fails (on an unusual platform, or with a package index that only
+pip is configured for), pip installs everything, more slowly. A stamp file in ``.venv`` stores a
+digest of the lock files, so repeated runs are instant and changes are detected regardless of file
+times.
 """
 
 from __future__ import annotations
@@ -25,65 +26,65 @@ STAMP = VENV / ".ready"
 LOCK_FILE = CHECKOUT / ".gatehouse" / "install.lock"
 
 
-def say(sentence: str) -> None:
-    """Tell whoever waits what is going on."""
-    print(f"gatehouse: {sentence}", flush=True)
+def say(message: str) -> None:
+    """Print a progress message."""
+    print(f"gatehouse: {message}", flush=True)
 
 
 def wanted(level: str) -> str:
-    """Return the stamp of ``level``: a digest of the locks, the interpreter and the place."""
+    """Return the stamp for ``level``: a digest of the lock files, Python version and path."""
     digest = hashlib.sha256()
     for part in (HERE / "bootstrap.lock", HERE / f"{level}.lock"):
         digest.update(part.read_bytes())
-    # A virtual environment has its own path and its interpreter's version written into it.
+    # A virtual environment is tied to its path and Python version.
     digest.update(f"{VENV} {sys.version_info[:2]}".encode())
     return f"{level} {digest.hexdigest()}"
 
 
 def is_ready(level: str) -> bool:
-    """Say whether ``.venv`` holds ``level`` already; ``dev`` includes ``devkit``."""
+    """Return whether ``level`` is already installed. ``dev`` includes ``devkit``."""
     if not (STAMP.is_file() and PYTHON.exists()):
         return False
-    seen = STAMP.read_text().strip()
-    return seen in ({wanted("devkit"), wanted("dev")} if level == "devkit" else {wanted(level)})
+    stamp = STAMP.read_text().strip()
+    return stamp in ({wanted("devkit"), wanted("dev")} if level == "devkit" else {wanted(level)})
 
 
 def installed_level(level: str) -> str:
-    """Return the level to install: who once asked for ``dev`` keeps it when a lock changes."""
+    """Return the level to install. An environment that has ``dev`` keeps it when a lock file changes."""
     had_dev = STAMP.is_file() and STAMP.read_text().startswith("dev ")
     return "dev" if had_dev else level
 
 
 def pip(*arguments: str) -> None:
-    """Run the environment's pip on a lock; its own chatter is shown only when it fails."""
+    """Run ``pip install`` in the environment. Its output is shown only if it fails."""
     command = [str(PYTHON), "-m", "pip", "--disable-pip-version-check", "-q", "install"]
     command += ["--require-hashes", "--no-deps", "--only-binary", ":all:", *arguments]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
-    if done.returncode:
-        sys.stderr.write(done.stderr)
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    if result.returncode:
+        sys.stderr.write(result.stderr)
         raise SystemExit(
-            "gatehouse: pip could not install the packages (its words are above). Is the package "
-            "index reachable from here? Try again with:  make"
+            "gatehouse: pip could not install the packages (see the error above). Check that the "
+            "package index is reachable, then run:  make"
         )
 
 
 def uv(lock: Path, *options: str) -> bool:
-    """Install ``lock`` with uv; answer whether that worked."""
+    """Install ``lock`` with uv and return whether it succeeded."""
     executable = VENV / "bin" / "uv"
     command = [str(executable), "pip", "sync", "-q", "--require-hashes", "--compile-bytecode"]
     command += ["--only-binary", ":all:", "--python", str(PYTHON), *options, str(lock)]
     if not os.access(Path.home(), os.W_OK):
-        command.append("--no-cache")  # uv refuses to run when it cannot write its cache
+        command.append("--no-cache")  # uv fails if it cannot write its cache
     environment = os.environ | {"UV_PYTHON_DOWNLOADS": "never", "UV_LINK_MODE": "copy"}
-    done = subprocess.run(command, capture_output=True, text=True, check=False, env=environment)
-    return done.returncode == 0
+    result = subprocess.run(command, capture_output=True, text=True, check=False, env=environment)
+    return result.returncode == 0
 
 
 def create_environment() -> None:
-    """Create ``.venv`` anew when it is missing, broken or of another Python or place."""
+    """Recreate ``.venv`` if it is missing, broken, moved or built for another Python version."""
     marker = VENV / ".made-by"
-    made_by = f"{VENV} {sys.version_info[:2]}"
-    if PYTHON.exists() and marker.is_file() and marker.read_text() == made_by:
+    signature = f"{VENV} {sys.version_info[:2]}"
+    if PYTHON.exists() and marker.is_file() and marker.read_text() == signature:
         return
     say(f"creating {VENV.name} with Python {sys.version.split()[0]} …")
     try:
@@ -93,33 +94,33 @@ def create_environment() -> None:
             f"gatehouse: {sys.executable} cannot create a virtual environment ({error}). On Debian "
             "and Ubuntu:  apt-get install python3-venv"
         ) from error
-    marker.write_text(made_by)
+    marker.write_text(signature)
 
 
 def install(level: str) -> None:
-    """Bring ``.venv`` to ``level``."""
-    began = time.monotonic()
+    """Install the packages for ``level`` into ``.venv``."""
+    started_at = time.monotonic()
     lock = HERE / f"{level}.lock"
     create_environment()
     STAMP.unlink(missing_ok=True)
     count = lock.read_text().count("==")
     say(f"installing {count} packages of requirements/{lock.name} …")
     pip("-r", str(HERE / "bootstrap.lock"))
-    # Its own certificate authorities first, then those that this machine trusts besides.
+    # Try uv's bundled CA certificates first, then the system's.
     if not (uv(lock) or uv(lock, "--system-certs")):
-        say("uv cannot reach the packages as pip can; pip does it, which takes a minute …")
+        say("uv could not install the packages; falling back to pip, which takes about a minute …")
         pip("-r", str(lock))
     STAMP.write_text(wanted(level) + "\n")
-    say(f"packages installed in {time.monotonic() - began:.0f} s.")
+    say(f"packages installed in {time.monotonic() - started_at:.0f} s.")
 
 
 def main() -> None:
-    """Install what the command line names unless it is there."""
+    """Install the level given on the command line."""
     run(sys.argv[1])
 
 
 def run(level: str) -> None:
-    """Install a level unless it is there; one caller at a time."""
+    """Install a level if needed, holding a lock to prevent concurrent installs."""
     if is_ready(level):
         return
     LOCK_FILE.parent.mkdir(mode=0o700, exist_ok=True)

@@ -1,6 +1,6 @@
-"""Fill ``.venv-mlflow`` from its own lock: MLflow's server and our packages do not go together.
+"""Install MLflow into ``.venv-mlflow``, because its dependencies conflict with Gatehouse's.
 
-Standard library only, like ``install.py``, whose work this is for another directory.
+Reuses ``install.py`` with a different directory, and likewise needs only the standard library.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ ENVIRONMENT = install.CHECKOUT / ".venv-mlflow"
 
 
 def main() -> None:
-    """Install MLflow unless it is there."""
+    """Install MLflow if needed."""
     install.VENV = ENVIRONMENT
     install.PYTHON = ENVIRONMENT / "bin" / "python"
     install.STAMP = ENVIRONMENT / ".ready"

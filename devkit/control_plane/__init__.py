@@ -1,1 +1,1 @@
-"""A Kubernetes control plane on this machine: the real programs, and a node that only plays its part."""
+"""A local Kubernetes control plane that uses the real binaries and a simulated node."""

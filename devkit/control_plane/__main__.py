@@ -1,6 +1,7 @@
-"""``python -m devkit.control_plane [COMMAND …]``: a Kubernetes control plane, for as long as COMMAND runs.
+"""``python -m devkit.control_plane [COMMAND …]``: run a Kubernetes control plane until COMMAND exits.
 
-COMMAND finds it by KUBECONFIG. Without one it runs until Ctrl-C. SIGHUP restarts the API server.
+COMMAND connects through KUBECONFIG. Without a command, the control plane runs until Ctrl-C. SIGHUP
+restarts the API server.
 """
 
 import argparse
@@ -21,24 +22,24 @@ from devkit.control_plane.starting import CannotStart
 from devkit.sandbox_cluster.cluster import Pace
 
 NOT_HERE = os.EX_UNAVAILABLE
-"""Exit status where this machine does not have Kubernetes' programs."""
+"""Exit status when the Kubernetes binaries are not installed."""
 _TERMINATED = 128 + signal.SIGTERM
 
 
 def main(arguments: list[str] | None = None) -> int:
-    """Run the command, or wait for a signal. Answer the exit code."""
+    """Run the command, or wait for a signal, and return the exit status."""
     options = _parser().parse_args(arguments)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(_TERMINATED))
     try:
-        found = programs.find()
+        binary_paths = programs.find()
     except programs.ProgramsMissing as missing:
         sys.stderr.write(f"gatehouse: {missing}\n")
         return NOT_HERE
     try:
         with tempfile.TemporaryDirectory(prefix="gatehouse-kubernetes-") as home:
-            return _serve(ControlPlane(found, Path(home)), options)
+            return _serve(ControlPlane(binary_paths, Path(home)), options)
     except CannotStart as error:
-        sys.stderr.write(f"The control plane cannot start: {error}\n")
+        sys.stderr.write(f"Cannot start the control plane: {error}\n")
         return 1
 
 
@@ -64,11 +65,11 @@ def _serve(plane: ControlPlane, options: argparse.Namespace) -> int:
 
 
 def _run(command: list[str], environment: Mapping[str, str]) -> int:
-    """Answer the command's exit code; whatever ends us, it ends first."""
+    """Run the command and return its exit status. The command always exits before this process."""
     process = subprocess.Popen(command, env=environment)
     try:
         return process.wait()
-    except KeyboardInterrupt:  # which it got as well
+    except KeyboardInterrupt:  # the child process received the signal too
         return process.wait()
     except SystemExit:
         process.terminate()
@@ -77,9 +78,14 @@ def _run(command: list[str], environment: Mapping[str, str]) -> int:
 
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="devkit.control_plane", description=__doc__)
-    parser.add_argument("--port", type=int, default=0, help="0 takes any free port")
     parser.add_argument(
-        "--start-delay", type=float, default=0.3, help="seconds until a pod's containers run"
+        "--port", type=int, default=0, help="API server port (default: any free port)"
+    )
+    parser.add_argument(
+        "--start-delay",
+        type=float,
+        default=0.3,
+        help="delay in seconds before a pod's containers start",
     )
     parser.add_argument("command", nargs=argparse.REMAINDER, metavar="COMMAND")
     return parser

@@ -1,6 +1,6 @@
-"""Definitions of the custom resources that the portal deploys to: the API server checks what it sends.
+"""Install the CRDs that Gatehouse deploys to, so that the API server validates those objects.
 
-Nobody acts on such objects here: their own controllers are not installed.
+The controllers for these resources are not installed, so nothing reconciles them.
 """
 
 from collections.abc import Iterator
@@ -16,18 +16,18 @@ Object = dict[str, Any]
 
 
 def install(client: httpx.Client) -> None:
-    """Define every kind whose schema is kept here, and wait until it is served."""
+    """Create a CRD for each bundled schema and wait until the API server serves it."""
     for resource in _defined():
         client.post(
             "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", json=_definition(resource)
         ).raise_for_status()
     for resource in _defined():
         address = f"/apis/{resource.api_version}/{resource.plural}"
-        wait_until(lambda address=address: client.get(address).is_success, address)  # type: ignore[misc]  # mypy infers no lambda with a default
+        wait_until(lambda address=address: client.get(address).is_success, address)  # type: ignore[misc]  # mypy cannot infer a lambda with defaults
 
 
 def _defined() -> Iterator[Resource]:
-    return (each for each in RESOURCES if crds.published(each.plural))
+    return (resource for resource in RESOURCES if crds.published(resource.plural))
 
 
 def _definition(resource: Resource) -> Object:

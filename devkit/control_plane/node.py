@@ -1,8 +1,8 @@
-"""A node that plays the kubelet's part: it runs nothing and says of every pod what a kubelet would say.
+"""A simulated kubelet that reports pod statuses without running containers.
 
-What becomes of a pod is the sandbox cluster's (``controllers/pods.py``); the way it is told is the kubelet's:
-the status at its own address, and at the end a deletion without grace (``syncPod``
-in kubernetes/pkg/kubelet/status/status_manager.go).
+The sandbox cluster (``controllers/pods.py``) computes each status. This module reports it as a
+kubelet does: it patches the status subresource and finally deletes the pod with no grace period
+(``syncPod`` in kubernetes/pkg/kubelet/status/status_manager.go).
 """
 
 import contextlib
@@ -28,14 +28,14 @@ Object = dict[str, Any]
 NAME: Final = "played-node"
 _ADDRESS: Final = "10.0.0.1"
 _AGAIN_SECONDS: Final = 0.5
-"""Between two tries to reach an API server that is away."""
+"""Delay between retries while the API server is unavailable."""
 
 log = logging.getLogger(__name__)
 
 
 @dataclass
 class Life:
-    """A pod here, and when it needs the next look."""
+    """A pod on this node and the time of its next sync."""
 
     pod: Object
     due: float | None
@@ -43,15 +43,15 @@ class Life:
 
     @property
     def is_going(self) -> bool:
-        """Whether it was told to go."""
+        """Whether the pod is marked for deletion."""
         return "deletionTimestamp" in self.pod["metadata"]
 
 
 class PlayedNode:
-    """The only node of a control plane."""
+    """The control plane's only node."""
 
     def __init__(self, client: httpx.Client, pace: Pace) -> None:
-        """Play with ``client``, who may do everything."""
+        """Create the node. ``client`` must have cluster administrator permissions."""
         self._client = client
         self._cluster = Cluster(pace=pace)
         self._lives: dict[str, Life] = {}
@@ -59,29 +59,29 @@ class PlayedNode:
         self._is_over = threading.Event()
 
     def start(self) -> None:
-        """Join the cluster, and look after pods from now on."""
+        """Register the node and start syncing pods in the background."""
         self._join()
-        for work in (self._listen, self._look_after):
-            threading.Thread(target=work, name=f"{NAME} {work.__name__}", daemon=True).start()
+        for loop in (self._listen, self._look_after):
+            threading.Thread(target=loop, name=f"{NAME} {loop.__name__}", daemon=True).start()
 
     def stop(self) -> None:
-        """Leave the pods as they are."""
+        """Stop syncing. Pods keep their current status."""
         self._is_over.set()
 
     def _join(self) -> None:
-        """Register; the cluster takes its first taint away once it has seen that the node is ready."""
-        room = {"cpu": "1000", "memory": "1000Gi", "pods": "10000"}
+        """Register the node and wait until the node controller removes its initial taint."""
+        capacity = {"cpu": "1000", "memory": "1000Gi", "pods": "10000"}
         ready = {"type": "Ready", "status": "True", "reason": "KubeletReady"}
         ready |= {"lastHeartbeatTime": now(), "lastTransitionTime": now()}
         self._send("POST", "/api/v1/nodes", {"metadata": {"name": NAME}})
-        status = {"capacity": room, "allocatable": room, "conditions": [ready]}
+        status = {"capacity": capacity, "allocatable": capacity, "conditions": [ready]}
         self._send("PATCH", f"/api/v1/nodes/{NAME}/status", {"status": status})
-        wait_until(self._is_let_in, "The controllers' word that the node is ready")
+        wait_until(self._is_let_in, "the node to become schedulable")
 
     def _is_let_in(self) -> bool:
         return not self._client.get(f"/api/v1/nodes/{NAME}").json()["spec"].get("taints")
 
-    # What the cluster says
+    # Watching the API server
 
     def _listen(self) -> None:
         while not self._is_over.is_set():
@@ -92,30 +92,30 @@ class PlayedNode:
                 time.sleep(_AGAIN_SECONDS)
 
     def _watched(self) -> Iterator[Object]:
-        """Yield every pod that is here, and then each change; after a while it begins anew."""
+        """Yield a watch event for each existing pod and each later change, until the watch ends."""
         query = {"watch": "true", "fieldSelector": f"spec.nodeName={NAME}"}
-        with self._client.stream("GET", "/api/v1/pods", params=query, timeout=600) as answer:
-            answer.raise_for_status()
-            for line in answer.iter_lines():
+        with self._client.stream("GET", "/api/v1/pods", params=query, timeout=600) as response:
+            response.raise_for_status()
+            for line in response.iter_lines():
                 event = json.loads(line)
-                if event["type"] == "ERROR":  # such as 410: begin anew
+                if event["type"] == "ERROR":  # for example 410 Gone: restart the watch
                     return
                 yield event
 
-    # What the node does
+    # Syncing pods
 
     def _look_after(self) -> None:
         while not self._is_over.is_set():
             with contextlib.suppress(queue.Empty):
                 self._note(self._news.get(timeout=self._seconds_to_next()))
-            present = time.monotonic()
-            for life in list(self._lives.values()):
-                if life.due is not None and life.due <= present:
-                    self._advance(life)
+            current_time = time.monotonic()
+            for tracked in list(self._lives.values()):
+                if tracked.due is not None and tracked.due <= current_time:
+                    self._advance(tracked)
 
     def _seconds_to_next(self) -> float:
-        due = [life.due for life in self._lives.values() if life.due is not None]
-        return max(0.0, min([1.0, *(each - time.monotonic() for each in due)]))
+        due = [tracked.due for tracked in self._lives.values() if tracked.due is not None]
+        return max(0.0, min([1.0, *(due_at - time.monotonic() for due_at in due)]))
 
     def _note(self, event: Object) -> None:
         pod, pace = event["object"], self._cluster.pace
@@ -132,61 +132,61 @@ class PlayedNode:
     def _in(self, seconds: float) -> float:
         return time.monotonic() + seconds
 
-    def _advance(self, life: Life) -> None:
-        """Take a pod's next step. One that somebody removed meanwhile is none of ours any more."""
-        life.due = None
-        if life.is_going:
-            self._report(life, pods.ended(life.pod))
-            self._remove(life.pod)
+    def _advance(self, tracked: Life) -> None:
+        """Advance a pod to its next state. Stop tracking the pod if it has been deleted."""
+        tracked.due = None
+        if tracked.is_going:
+            self._report(tracked, pods.ended(tracked.pod))
+            self._remove(tracked.pod)
             return
-        report = pods.looked_after(self._cluster, life.pod, life.attempts)
+        report = pods.looked_after(self._cluster, tracked.pod, tracked.attempts)
         for event in report.events:
-            self._tell(life.pod, event)
-        life.due = None if report.wait is None else self._in(report.wait)
-        self._report(life, report.status)
+            self._tell(tracked.pod, event)
+        tracked.due = None if report.wait is None else self._in(report.wait)
+        self._report(tracked, report.status)
 
-    def _report(self, life: Life, status: Object) -> None:
-        metadata = {"uid": life.pod["metadata"]["uid"]}
-        answer = self._send(
-            "PATCH", f"{_path(life.pod)}/status", {"metadata": metadata, "status": status}
+    def _report(self, tracked: Life, status: Object) -> None:
+        metadata = {"uid": tracked.pod["metadata"]["uid"]}
+        response = self._send(
+            "PATCH", f"{_path(tracked.pod)}/status", {"metadata": metadata, "status": status}
         )
-        if answer:
-            life.pod = {**life.pod, "status": answer["status"]}
+        if response:
+            tracked.pod = {**tracked.pod, "status": response["status"]}
         else:
             self._lives.pop(metadata["uid"], None)
 
     def _remove(self, pod: Object) -> None:
-        whom = {"uid": pod["metadata"]["uid"]}
-        self._send("DELETE", _path(pod), {"gracePeriodSeconds": 0, "preconditions": whom})
+        preconditions = {"uid": pod["metadata"]["uid"]}
+        self._send("DELETE", _path(pod), {"gracePeriodSeconds": 0, "preconditions": preconditions})
 
     def _tell(self, pod: Object, event: PodEvent) -> None:
         body = events.written(
             POD, pod, event.reason, event.message, source="kubelet", warning=event.warning
         )
-        # Names are taken once, and the same may happen again.
+        # Event names must be unique, and the same event can recur.
         body["metadata"]["name"] += f".{time.monotonic_ns():x}"
         self._send("POST", f"/api/v1/namespaces/{body['metadata']['namespace']}/events", body)
 
     def _send(self, method: str, path: str, body: Object) -> Object:
-        """Write, and go on trying while the API server is away."""
-        kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
+        """Send a write request, retrying while the API server is unavailable."""
+        content_type = "application/merge-patch+json" if method == "PATCH" else "application/json"
         while not self._is_over.is_set():
             try:
-                answer = self._client.request(
+                response = self._client.request(
                     method,
                     path,
                     content=json.dumps(body),
-                    headers={"Content-Type": kind},
+                    headers={"Content-Type": content_type},
                     params={} if method == "DELETE" else {"fieldManager": "kubelet"},
                 )
             except httpx.HTTPError:
                 time.sleep(_AGAIN_SECONDS)
                 continue
-            if answer.is_success:
-                found: Object = answer.json()
-                return found
-            if not answer.is_server_error:
-                log.debug("%s %s: %s", method, path, answer.text)
+            if response.is_success:
+                payload: Object = response.json()
+                return payload
+            if not response.is_server_error:
+                log.debug("%s %s: %s", method, path, response.text)
                 return {}
             time.sleep(_AGAIN_SECONDS)
         return {}

@@ -1,6 +1,7 @@
-"""The control plane: etcd, the API server, the controllers and the scheduler, on loopback.
+"""Run etcd, the API server, the controller manager and the scheduler on loopback.
 
-Their options: https://kubernetes.io/docs/reference/command-line-tools-reference/ and https://etcd.io/docs/v3.4/op-guide/configuration/
+Option reference: https://kubernetes.io/docs/reference/command-line-tools-reference/ and
+https://etcd.io/docs/v3.4/op-guide/configuration/
 """
 
 import json
@@ -24,17 +25,20 @@ from devkit.control_plane.starting import START_SECONDS, CannotStart
 from devkit.launcher.ports import free_port
 
 _STOP_SECONDS: Final = 3.0
-"""An API server waits for its open watches; nothing here is worth waiting for them."""
+"""Shutdown timeout. The API server would otherwise wait for open watches to end."""
 _NO_HEARTBEAT: Final = "10000h"
-"""The node that is played tells once that it is there, and never again."""
+"""Node grace period. The simulated node sends only one heartbeat."""
 
 _ENVIRONMENT: Final = {"ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL": "1s"}
-"""An etcd before 3.4.31 cannot be asked how far it is; the API server's caches wait to hear it."""
+"""The API server's caches need progress notifications.
+
+etcd before 3.4.31 cannot send them on request.
+"""
 
 
 @dataclass
 class ControlPlane:
-    """The programs with their data in ``home``, which is given up with it."""
+    """The control plane processes, with disposable data in ``home``."""
 
     programs: dict[str, Path]
     home: Path
@@ -45,22 +49,22 @@ class ControlPlane:
 
     @property
     def url(self) -> str:
-        """The API server's address."""
+        """The API server URL."""
         return f"https://127.0.0.1:{self.port}"
 
     @property
     def authority(self) -> Path:
-        """Who signs the API server's certificate: it makes both when it starts for the first time."""
+        """The CA certificate, which the API server generates on its first start."""
         return self.home / "certificates" / "apiserver.crt"
 
     @property
     def kubeconfig(self) -> Path:
-        """The credentials of somebody who may do everything."""
+        """The path of a kubeconfig with cluster administrator credentials."""
         return self.home / "kubeconfig"
 
     @contextmanager
     def running(self) -> Iterator["ControlPlane"]:
-        """Start everything, and end it afterwards. Raise CannotStart."""
+        """Start all processes and stop them on exit. Raise StartupError on failure."""
         with ExitStack() as stack:
             stack.callback(self._stop)
             self._write_credentials()
@@ -72,15 +76,15 @@ class ControlPlane:
             yield self
 
     def restart_api_server(self) -> None:
-        """End the API server and start it again, as an upgrade of the control plane does."""
+        """Restart the API server, as a control plane upgrade does."""
         self._end(API_SERVER)
         self._start(API_SERVER, *self._api_server_options())
         self._wait_until_ready()
 
     def _write_credentials(self) -> None:
         key = ec.generate_private_key(ec.SECP256R1())
-        written = key.private_bytes(Encoding.PEM, PrivateFormat.TraditionalOpenSSL, NoEncryption())
-        self._keep("service-accounts.key", written.decode())
+        pem = key.private_bytes(Encoding.PEM, PrivateFormat.TraditionalOpenSSL, NoEncryption())
+        self._keep("service-accounts.key", pem.decode())
         self._keep("tokens.csv", f"{self.token},admin,admin,system:masters\n")
         self._keep(
             self.kubeconfig.name, json.dumps(kubeconfig(self.url, self.authority, self.token))
@@ -124,7 +128,7 @@ class ControlPlane:
         return [
             *self._client_options(),
             f"--node-monitor-grace-period={_NO_HEARTBEAT}",
-            # Tests give up a namespace each, and that is a call for every kind.
+            # Each test deletes a namespace, which takes one request per resource kind.
             "--kube-api-qps=1000",
             "--kube-api-burst=1000",
         ]
@@ -139,7 +143,7 @@ class ControlPlane:
                 stderr=log,
                 cwd=self.home,
                 env=environment,
-                # Ctrl-C is for whoever started this, who then ends them in order.
+                # Only the parent should receive Ctrl-C, so it can stop these in order.
                 start_new_session=True,
             )
 
@@ -151,10 +155,10 @@ class ControlPlane:
         while not self._is_ready():
             for name, process in self._running.items():
                 if process.poll() is not None:
-                    raise CannotStart(f"{name} ended by itself: {self._last_words(name)}")
+                    raise CannotStart(f"{name} exited unexpectedly: {self._last_words(name)}")
             if time.monotonic() > deadline:
                 raise CannotStart(
-                    f"{API_SERVER} does not get ready: {self._last_words(API_SERVER)}"
+                    f"{API_SERVER} did not become ready: {self._last_words(API_SERVER)}"
                 )
             time.sleep(0.1)
 
@@ -162,19 +166,19 @@ class ControlPlane:
         try:
             with self.client(timeout=5) as client:
                 return client.get("/readyz").is_success
-        except (OSError, httpx.HTTPError):  # no certificate yet, or nobody listens
+        except (OSError, httpx.HTTPError):  # no certificate yet, or not listening yet
             return False
 
     def _last_words(self, name: str) -> str:
         lines = self._log(name).read_text("utf-8", "replace").splitlines()
-        return lines[-1] if lines else "it said nothing."
+        return lines[-1] if lines else "(no output)"
 
     def client(self, **options: Any) -> httpx.Client:
-        """Return a client that may do everything."""
+        """Return an HTTP client with cluster administrator credentials."""
         headers = {"Authorization": f"Bearer {self.token}"}
-        trusted = ssl.create_default_context(cafile=self.authority)
+        ssl_context = ssl.create_default_context(cafile=self.authority)
         return httpx.Client(
-            base_url=self.url, headers=headers, verify=trusted, trust_env=False, **options
+            base_url=self.url, headers=headers, verify=ssl_context, trust_env=False, **options
         )
 
     def _stop(self) -> None:
@@ -192,7 +196,7 @@ class ControlPlane:
 
 
 def kubeconfig(server: str, authority: Path, token: str) -> dict[str, Any]:
-    """Return a kubeconfig; JSON is YAML."""
+    """Return a kubeconfig. It can be written as JSON, which is valid YAML."""
     name = "control-plane"
     return {
         "apiVersion": "v1",

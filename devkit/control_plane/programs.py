@@ -1,4 +1,4 @@
-"""Kubernetes' own programs: where they are, and how to get them."""
+"""Locate the Kubernetes and etcd binaries."""
 
 import os
 import shutil
@@ -13,22 +13,23 @@ SCHEDULER: Final = "kube-scheduler"
 _ALL: Final = (ETCD, API_SERVER, CONTROLLERS, SCHEDULER)
 
 PLACE: Final = "KUBERNETES_BIN"
-"""The setting that names their directory; without it they are looked for on PATH."""
+"""Environment variable that names the directory of the binaries. PATH is searched if it is unset."""
 
 
 class ProgramsMissing(Exception):
-    """Some of them are not on this machine; the message says which, and how to get them."""
+    """A binary is not installed. The message names it and explains how to install it."""
 
 
 def find(environment: Mapping[str, str] = os.environ) -> dict[str, Path]:
-    """Return the path of each. Raise ProgramsMissing."""
-    where = environment.get(PLACE) or environment.get("PATH", "")
-    found = {name: shutil.which(name, path=where) for name in _ALL}
-    if missing := [name for name, path in found.items() if path is None]:
-        where = PLACE if environment.get(PLACE) else "PATH"
+    """Return the path of each binary by name, or raise MissingBinariesError."""
+    search_path = environment.get(PLACE) or environment.get("PATH", "")
+    paths = {name: shutil.which(name, path=search_path) for name in _ALL}
+    if missing := [name for name, path in paths.items() if path is None]:
+        search_path = PLACE if environment.get(PLACE) else "PATH"
         raise ProgramsMissing(
-            f"{', '.join(missing)} not found in {where}. conda-forge has them (micromamba create -p DIR "
-            "-c conda-forge kubernetes-server etcd), and so have Kubernetes' releases, as server binaries. "
-            f"Then set {PLACE} to their directory (DIR/bin)."
+            f"{', '.join(missing)} not found in {search_path}. Install the binaries from "
+            "conda-forge (micromamba create -p DIR -c conda-forge kubernetes-server etcd) or "
+            f"download the server binaries of a Kubernetes release. Then set {PLACE} to their "
+            "directory (DIR/bin)."
         )
-    return {name: Path(path) for name, path in found.items() if path}
+    return {name: Path(path) for name, path in paths.items() if path}

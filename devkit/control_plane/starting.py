@@ -1,4 +1,4 @@
-"""Waiting for what starts, and what is said when it does not."""
+"""Startup timeout and error for the control plane."""
 
 import time
 from collections.abc import Callable
@@ -8,17 +8,17 @@ START_SECONDS: Final = 60.0
 
 
 class CannotStart(Exception):
-    """One of the programs ended or does not answer; the message has its last words."""
+    """A process exited or is not responding. The message includes its last log line."""
 
 
-def wait_until(is_so: Callable[[], bool], what: str) -> None:
-    """Return once it is so.
+def wait_until(condition: Callable[[], bool], description: str) -> None:
+    """Poll until ``condition`` returns true.
 
     Raises:
-        CannotStart: it was not in time; ``what`` was waited for.
+        StartupError: the wait timed out. ``description`` says what was expected.
     """
     deadline = time.monotonic() + START_SECONDS
-    while not is_so():
+    while not condition():
         if time.monotonic() > deadline:
-            raise CannotStart(f"{what} did not come within {START_SECONDS:.0f} s.")
+            raise CannotStart(f"Timed out after {START_SECONDS:.0f} s waiting for {description}.")
         time.sleep(0.1)

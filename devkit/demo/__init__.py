@@ -1,5 +1,5 @@
-"""The demo: two projects, people of every function, several weeks of history, and work that waits.
+"""Demo data: two projects, users in every role, several weeks of history and pending work.
 
-Everything is done through the same actions as in real life, at moments of the past (``clock``), so the
-demo cannot show anything that the portal cannot do.
+The data is created through the regular actions with a backdated clock (see ``clock``), so the demo
+shows only states that Gatehouse can really produce.
 """

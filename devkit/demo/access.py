@@ -1,4 +1,4 @@
-"""The demo's access reviews: one signed some weeks ago, one due."""
+"""Demo access reviews: one completed several weeks ago and one that is due soon."""
 
 from collections.abc import Mapping
 from datetime import timedelta
@@ -16,57 +16,57 @@ from catalog.actions.create_team import create_team
 from catalog.actions.give_membership import give_membership
 from catalog.models import Project, Role, User
 
-LEFT: Final = "Left the project in spring."
+LEFT: Final = "Left the project in the spring."
 
 
-def give_temporary_access(project: Project, people: Mapping[str, User]) -> None:
-    """Give what the first review will find: a role that is not needed any more, and a team on call."""
-    admin = people["admin"]
+def give_temporary_access(project: Project, users: Mapping[str, User]) -> None:
+    """Grant the access that the first review covers: an obsolete role and an on-call team."""
+    admin = users["admin"]
     viewer = Role.objects.get(slug="product-owner")
-    give_membership(project, role=viewer, user=people["mei"], by=admin)
-    on_call = create_team(slug="on-call", name="On call", by=admin)
+    give_membership(project, role=viewer, user=users["mei"], by=admin)
+    on_call = create_team(slug="on-call", name="On-call", by=admin)
     for name in ("dana", "oskar"):
-        add_team_member(on_call, people[name], by=admin)
+        add_team_member(on_call, users[name], by=admin)
     operator = Role.objects.get(slug="operator")
     give_membership(project, role=operator, team=on_call, by=admin)
 
 
-def review_and_sign(project: Project, people: Mapping[str, User]) -> AccessReview:
-    """Look through everything: keep what is needed, revoke what is not, sign."""
-    owner, admin = people["oskar"], people["admin"]
+def review_and_sign(project: Project, users: Mapping[str, User]) -> AccessReview:
+    """Complete a review that revokes the obsolete role and keeps all other access."""
+    owner, admin = users["oskar"], users["admin"]
     review = open_access_review(project, owner=owner, by=admin)
-    rights = reviewed(review).access.rights
-    theirs = {
-        right.key: Wish("revoke", LEFT) if right.account == people["mei"] else Wish("keep")
-        for right in rights
-        if right.account != owner
+    grants = reviewed(review).access.rights
+    other_decisions = {
+        grant.key: Wish("revoke", LEFT) if grant.account == users["mei"] else Wish("keep")
+        for grant in grants
+        if grant.account != owner
     }
-    decide_access(review, theirs, by=owner)
-    own = {
-        right.key: Wish("keep", "Runs the platform; signs for operations only.")
-        for right in rights
-        if right.account == owner
+    decide_access(review, other_decisions, by=owner)
+    owner_decisions = {
+        grant.key: Wish("keep", "Operates the platform. Approves only operational changes.")
+        for grant in grants
+        if grant.account == owner
     }
-    decide_access(review, own, by=admin)
-    comment = "Looked through with the team leads. Next time: who signs and gives roles."
+    decide_access(review, owner_decisions, by=admin)
+    comment = "Reviewed with the team leads. Next time, check users who can both approve and assign roles."
     return sign_access_review(review, digest=reviewed(review).digest, comment=comment, by=owner)
 
 
-def open_the_next(project: Project, people: Mapping[str, User]) -> AccessReview:
-    """Open one that is due in some days, and decide the first rights of it."""
+def open_the_next(project: Project, users: Mapping[str, User]) -> AccessReview:
+    """Open a review that is due in five days and record its first decisions."""
     validator = Role.objects.get(slug="validator")
     until = timezone.now() + timedelta(days=30)
     give_membership(
-        project, role=validator, user=people["viktor"], expires_at=until, by=people["admin"]
+        project, role=validator, user=users["viktor"], expires_at=until, by=users["admin"]
     )
-    owner = people["oskar"]
+    owner = users["oskar"]
     due_at = timezone.now() + timedelta(days=5)
-    review = open_access_review(project, owner=owner, due_at=due_at, by=people["admin"])
-    rights = reviewed(review).access.rights
-    some = {
-        right.key: Wish("keep")
-        for right in rights
-        if right.account.username in {"audrey", "sofia", "ines"}
+    review = open_access_review(project, owner=owner, due_at=due_at, by=users["admin"])
+    grants = reviewed(review).access.rights
+    decisions = {
+        grant.key: Wish("keep")
+        for grant in grants
+        if grant.account.username in {"audrey", "sofia", "ines"}
     }
-    decide_access(review, some, by=owner)
+    decide_access(review, decisions, by=owner)
     return review

@@ -1,4 +1,4 @@
-"""What the demo's release manager has planned; nothing that is in the way of whoever tries the portal."""
+"""Demo deployment restrictions, scheduled so that they do not block users who try the demo."""
 
 from datetime import timedelta
 
@@ -10,15 +10,15 @@ from releases.models import PeriodKind
 
 
 def plan(payments: Project, credit: Project, *, by: User) -> None:
-    """Freeze payments for the inventory in some days; change credit scoring outside its nightly batch."""
+    """Schedule a freeze for payments and a daily change window for credit scoring."""
     now = timezone.now().replace(minute=0, second=0)
-    inventory = now + timedelta(days=6)
+    freeze_start = now + timedelta(days=6)
     set_period(
         PeriodKind.FREEZE,
-        name="Inventory",
-        reason="Finance counts the ledger; nothing may move under it.",
-        starts_at=inventory,
-        ends_at=inventory + timedelta(days=2),
+        name="Ledger audit",
+        reason="Finance is auditing the ledger. No changes are allowed during the audit.",
+        starts_at=freeze_start,
+        ends_at=freeze_start + timedelta(days=2),
         projects=[payments],
         tiers=[Tier.PRODUCTION],
         allows=["rollback", "emergency"],
@@ -27,7 +27,7 @@ def plan(payments: Project, credit: Project, *, by: User) -> None:
     set_period(
         PeriodKind.WINDOW,
         name="Outside the nightly batch",
-        reason="The batch scores every open application and takes four hours.",
+        reason="The nightly batch scores all open applications and takes four hours.",
         starts_at=now,
         ends_at=now + timedelta(hours=20),
         recurrence="FREQ=DAILY",

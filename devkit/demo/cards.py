@@ -1,4 +1,4 @@
-"""The model cards of the demo: one that is complete and reviewed, and one whose review is overdue."""
+"""Demo model cards: one complete and reviewed, and one with an overdue review."""
 
 import io
 from collections.abc import Mapping
@@ -15,49 +15,51 @@ from releases.cards.snapshot import begun
 from releases.models import CardRevision
 
 WORDS: Final[Mapping[str, Any]] = {
-    "overview": "Estimates how likely a consumer loan is not paid back, from the application and the credit "
-    "bureau's record.",
+    "overview": (
+        "Estimates the probability of default on a consumer loan from the application and the "
+        "credit bureau record."
+    ),
     "intended_use": [
-        "Consumer loans up to 50,000, from applicants with an account for at least six months",
-        "Together with a loan officer, who can decide against it",
+        "Consumer loans up to 50,000 for applicants who have had an account for at least six months",
+        "Decision support for a loan officer, who can override the result",
     ],
-    "out_of_scope": ["Mortgages and loans to companies", "Collecting debts", "Setting prices"],
-    "users": ["Loan officers", "The appeals desk"],
+    "out_of_scope": ["Mortgages and business loans", "Debt collection", "Loan pricing"],
+    "users": ["Loan officers", "Appeals team"],
     "limitations": [
-        "Applicants with a thin file: fewer than six months on record",
-        "Income that is declared and not verified",
-        "Nothing is known about years of high unemployment: the data begin in 2019",
+        "Less accurate for thin-file applicants (under six months of credit history)",
+        "Income is self-reported and not verified",
+        "The training data starts in 2019 and covers no period of high unemployment",
     ],
-    "tradeoffs": ["A shallow forest: some accuracy is given up for reasons that can be told"],
+    "tradeoffs": ["Shallow trees trade some accuracy for explainability"],
     "ethics": [
         {
-            "name": "Age and region may stand in for each other",
-            "mitigation": "Fairness gate by sex and age; quarterly look at regions",
+            "name": "Age and region may be proxies for each other",
+            "mitigation": "Fairness gate by sex and age, and a quarterly review by region",
         },
         {
-            "name": "A refusal follows somebody for years",
-            "mitigation": "Every refusal names its reasons and can be appealed",
+            "name": "A declined application can affect the applicant for years",
+            "mitigation": "Every declined application includes reasons and can be appealed",
         },
     ],
     "fairness": [
         {
-            "group": "Applicants of 18 to 30",
-            "harms": "Fewer are accepted than in other groups",
-            "mitigation": "Four-fifths rule before every release",
+            "group": "Applicants aged 18 to 30",
+            "harms": "Lower acceptance rate than other groups",
+            "mitigation": "The four-fifths rule is checked before every release",
         }
     ],
     "approach": "supervised",
     "task": "classification",
     "architecture_family": "gradient boosting",
     "architecture": "HistGradientBoostingClassifier",
-    "inputs": ["38 numbers of the application and the bureau's record"],
+    "inputs": ["38 numeric features from the application and the credit bureau record"],
     "outputs": ["Probability of default between 0 and 1"],
     "licence": "Proprietary",
     "references": [
         {
             "url": "https://git.demo.example/credit-scoring/credit-model",
             "type": "vcs",
-            "comment": "How it is trained",
+            "comment": "Training code",
         }
     ],
 }
@@ -74,53 +76,53 @@ tags:
 
 ## Model description
 
-As model 7, with income verified against payroll.
+Same as model 7, with income verified against payroll.
 
 ## Bias, Risks, and Limitations
 
-- Payroll is not known for the self-employed.
+- Payroll data is not available for self-employed applicants.
 """
 
 
-def write_reviewed(version: ArtifactVersion, people: Mapping[str, User]) -> CardRevision:
-    """Let the team write the whole card, and the validator confirm it."""
+def write_reviewed(version: ArtifactVersion, users: Mapping[str, User]) -> CardRevision:
+    """Save a complete model card and have the validator review it."""
     content, source, _ = begun(version)
     revision = save_card(
         version,
         {**content, **WORDS},
-        owner=people["ines"],
+        owner=users["ines"],
         risk_tier="critical",
-        note="As agreed with the loan officers.",
+        note="Agreed with the loan officers.",
         source=source,
-        by=people["lena"],
+        by=users["lena"],
     )
     review_card(
         revision.card,
         revision=revision.number,
-        comment="Limitations agree with what validation found.",
-        by=people["viktor"],
+        comment="The limitations match the validation results.",
+        by=users["viktor"],
     )
     return revision
 
 
-def write_provisional(version: ArtifactVersion, people: Mapping[str, User]) -> CardRevision:
-    """Import what the training left, complete it, and have it confirmed for a day only."""
-    import_card(version, io.BytesIO(README.encode()), file_name="README.md", by=people["mei"])
+def write_provisional(version: ArtifactVersion, users: Mapping[str, User]) -> CardRevision:
+    """Import and complete a model card, with a review that is valid for only one day."""
+    import_card(version, io.BytesIO(README.encode()), file_name="README.md", by=users["mei"])
     imported = CardRevision.objects.get(card__artifact_version=version)
     content, _, _ = begun(version)
     revision = save_card(
         version,
         {**content, **imported.content},
-        owner=people["ines"],
+        owner=users["ines"],
         risk_tier="critical",
-        note="Everything else is as for model 7.",
-        by=people["mei"],
+        note="All other fields are the same as for model 7.",
+        by=users["mei"],
     )
     review_card(
         revision.card,
         revision=revision.number,
         next_review_at=timezone.now() + timedelta(days=1),
-        comment="For staging. To be looked at again when the fairness report is here.",
-        by=people["lena"],
+        comment="Reviewed for staging only. Review again when the fairness report is available.",
+        by=users["lena"],
     )
     return revision

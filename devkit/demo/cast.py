@@ -1,4 +1,4 @@
-"""The people and machines of the demo."""
+"""Demo users and service accounts."""
 
 from dataclasses import dataclass
 
@@ -15,7 +15,7 @@ DOMAIN = "demo.example"
 
 @dataclass(frozen=True)
 class Person:
-    """One of the cast: who, and which role in which project."""
+    """A demo user with roles in each project and global permissions."""
 
     username: str
     full_name: str
@@ -58,7 +58,7 @@ CAST = (
 
 
 def create_admin() -> User:
-    """Return the demo's administrator."""
+    """Create the demo administrator."""
     return create_person(
         username="admin",
         full_name="Ada Nilsson",
@@ -71,44 +71,44 @@ def create_admin() -> User:
 
 
 def create_people(admin: User) -> dict[str, User]:
-    """Return the cast by username."""
-    people = {"admin": admin}
-    for each in CAST:
-        person = create_person(
-            username=each.username,
-            full_name=each.full_name,
-            email=f"{each.username}@{DOMAIN}",
-            job_title=each.job_title,
+    """Create the demo users and return them by username."""
+    users = {"admin": admin}
+    for demo_user in CAST:
+        user = create_person(
+            username=demo_user.username,
+            full_name=demo_user.full_name,
+            email=f"{demo_user.username}@{DOMAIN}",
+            job_title=demo_user.job_title,
             password=PASSWORD,
             by=admin,
         )
-        if each.scm_login:
-            add_identity(person, kind=IdentityKind.SCM_LOGIN, value=each.scm_login, by=admin)
-        if each.portal:
-            set_portal_permissions(person, permissions=each.portal, by=admin)
-        people[each.username] = person
-    return people
+        if demo_user.scm_login:
+            add_identity(user, kind=IdentityKind.SCM_LOGIN, value=demo_user.scm_login, by=admin)
+        if demo_user.portal:
+            set_portal_permissions(user, permissions=demo_user.portal, by=admin)
+        users[demo_user.username] = user
+    return users
 
 
-def give_roles(payments: Project, credit: Project, people: dict[str, User]) -> None:
-    """Give everybody their roles in both projects."""
+def give_roles(payments: Project, credit: Project, users: dict[str, User]) -> None:
+    """Assign each user's roles in both projects."""
     roles = {role.slug: role for role in Role.objects.all()}
-    for each in CAST:
-        for project, slugs in ((payments, each.payments), (credit, each.credit)):
+    for demo_user in CAST:
+        for project, slugs in ((payments, demo_user.payments), (credit, demo_user.credit)):
             for slug in slugs:
                 give_membership(
-                    project, role=roles[slug], user=people[each.username], by=people["admin"]
+                    project, role=roles[slug], user=users[demo_user.username], by=users["admin"]
                 )
 
 
-def create_machine(project: Project, username: str, people: dict[str, User]) -> User:
-    """Return the account of the project's pipeline."""
+def create_machine(project: Project, username: str, users: dict[str, User]) -> User:
+    """Create the service account for a project's CI pipeline and return its user."""
     account = create_service_account(
         project,
         username=username,
-        description="Builds, tests and asks for releases",
-        by=people["admin"],
+        description="Builds, tests and requests releases",
+        by=users["admin"],
     )
     role = Role.objects.get(slug="ci")
-    give_membership(project, role=role, user=account.user, by=people["admin"])
+    give_membership(project, role=role, user=account.user, by=users["admin"])
     return account.user

@@ -1,9 +1,9 @@
-"""Let the demo's history happen in the past.
+"""Backdate the demo's history.
 
-The database stamps every event itself, and nothing in the application can tell it another time. So the
-demo's loader, and only it, works as the schema's owner: while it runs, the stamp function reads an offset
-from the session; afterwards the function is what the migrations made of it, which ``audit_doctor``
-checks. The log says so too: its first entry after the history tells that the history is invented.
+The database timestamps every audit event, and the application cannot override that. The demo loader
+therefore connects as the schema owner and temporarily patches the trigger function to read an
+offset from the session. It then restores the original function, which ``audit_doctor`` verifies.
+The first audit event after the demo history records that the history is fictional.
 """
 
 from collections.abc import Iterator
@@ -25,7 +25,7 @@ _SHIFTED = (
 
 @contextmanager
 def history_allowed(owner_url: str) -> Iterator[None]:
-    """While it lasts, the sessions of the loader may stamp events with an offset."""
+    """Temporarily let database sessions apply an offset to audit event timestamps."""
     with psycopg.connect(owner_url, autocommit=True) as owner:
         original = _definition(owner)
         owner.execute(original.replace(_CLOCK, _SHIFTED).encode())
@@ -38,43 +38,43 @@ def history_allowed(owner_url: str) -> Iterator[None]:
 def _definition(owner: psycopg.Connection) -> str:
     row = owner.execute("SELECT pg_get_functiondef(%s::regprocedure)", [_STAMP]).fetchone()
     if row is None:
-        raise RuntimeError("The audit triggers are missing: run the migrations first.")
-    # A loader that was killed left the shifted function behind; that one is not to be kept.
+        raise RuntimeError("The audit triggers are missing. Run the migrations first.")
+    # A killed loader may have left the patched function in place, so undo the patch.
     return str(row[0]).replace(_SHIFTED, _CLOCK)
 
 
 class Today:
-    """The clock where the owner's help is missing: the whole history happens now."""
+    """A clock that does not backdate, used when there is no schema owner connection."""
 
     @contextmanager
-    def at(self, _moment: datetime) -> Iterator[None]:
-        """Let it be now all the same."""
+    def at(self, _timestamp: datetime) -> Iterator[None]:
+        """Ignore the timestamp and use the current time."""
         yield
 
-    def pass_by(self, **span: float) -> None:
-        """Wait for nothing."""
+    def pass_by(self, **duration: float) -> None:
+        """Do nothing, because the real clock cannot be advanced."""
 
 
 class Yesterday(Today):
-    """The demo's clock: set to a moment of the past, and moved on between two deeds."""
+    """A clock that can be set to a past time and advanced between demo steps."""
 
     def __init__(self) -> None:
         self._real_now = timezone.now
         self._offset = timedelta()
 
     @contextmanager
-    def at(self, moment: datetime) -> Iterator[None]:
-        """Let it be that moment, and time go on from there, in Python and in the database."""
-        self._shift(moment - self._real_now())
+    def at(self, timestamp: datetime) -> Iterator[None]:
+        """Start the clock at the given timestamp, in both Python and the database."""
+        self._shift(timestamp - self._real_now())
         try:
             with patch.object(timezone, "now", lambda: self._real_now() + self._offset):
                 yield
         finally:
             self._shift(timedelta())
 
-    def pass_by(self, **span: float) -> None:
-        """Let some time go by, such as ``hours=2``."""
-        self._shift(self._offset + timedelta(**span))
+    def pass_by(self, **duration: float) -> None:
+        """Advance the clock by a duration such as ``hours=2``."""
+        self._shift(self._offset + timedelta(**duration))
 
     def _shift(self, offset: timedelta) -> None:
         self._offset = offset

@@ -1,33 +1,34 @@
-"""What the demo's images are made of, version by version: titles as teams write them."""
+"""Commit titles for each version of the demo images."""
 
 import hashlib
 from typing import Final
 
 _TITLES: Final = {
-    "3.1.0": ("Write every booking into the new ledger", "Move balances in one migration"),
+    "3.1.0": ("Post all transactions to the new ledger", "Migrate account balances"),
     "3.2.0": (
-        "Transfer at once between our own accounts (#112)",
-        "Name the account in every error",
+        "Add instant transfers between internal accounts (#112)",
+        "Include the account ID in error messages",
     ),
-    "3.3.0": ("Settle by a new engine (#118)", "Update the runtime to 3.12"),
-    "3.3.1": ("Read the port from the environment again (#121)",),
+    "3.3.0": ("Switch to the new settlement engine (#118)", "Update the runtime to 3.12"),
+    "3.3.1": ("Restore the PORT environment variable (#121)",),
     "3.4.0": (
-        "Refund within a day (#125)",
-        "PAY-88: refuse a refund that was paid out already",
+        "Add same-day refunds (#125)",
+        "PAY-88: reject duplicate refunds",
         "Test refunds across midnight",
     ),
-    "3.4.1": ("Convert currencies at the rate of the booking (#127)", "PAY-91: round half to even"),
-    "3.4.2": ("Send receipts by mail (#130)",),
-    "3.5.0": ("Standing orders (#133)", "PAY-97: the last day of a month is not always the 31st"),
+    "3.4.1": ("Use the exchange rate at transaction time (#127)", "PAY-91: round half to even"),
+    "3.4.2": ("Send receipts by email (#130)",),
+    "3.5.0": ("Add standing orders (#133)", "PAY-97: handle months with fewer than 31 days"),
 }
 
 
 def commits_of(artifact: str, version: str, head: str) -> list[dict[str, str]]:
-    """Return the commits of a version, the newest first; ``head`` is the newest one's id."""
+    """Return a version's commits, newest first. ``head`` is the ID of the newest commit."""
     titles = _TITLES.get(version, (f"Release {version}",))
-    older = (
+    older_ids = (
         hashlib.sha256(f"{artifact}:{title}".encode()).hexdigest()[:40] for title in titles[1:]
     )
     return [
-        {"id": each, "title": title} for each, title in zip([head, *older], titles, strict=True)
+        {"id": commit_id, "title": title}
+        for commit_id, title in zip([head, *older_ids], titles, strict=True)
     ]

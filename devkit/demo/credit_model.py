@@ -1,6 +1,7 @@
-"""Train the demo's credit model; run by MLflow's own interpreter, against MLFLOW_TRACKING_URI.
+"""Train the demo credit model and log it to MLFLOW_TRACKING_URI.
 
-Nothing of the portal is imported here: this is what a data scientist's own script looks like.
+This script runs in MLflow's virtual environment and, like a data scientist's own script, imports
+nothing from Gatehouse.
 """
 
 from dataclasses import dataclass
@@ -18,7 +19,7 @@ _SEED: Final = 20261
 
 @dataclass(frozen=True)
 class Attempt:
-    """One training: by whom, from which commit, on which months of loans, with what."""
+    """The author, commit, data range and estimator of one training run."""
 
     user: str
     commit: str
@@ -43,41 +44,41 @@ ATTEMPTS: Final = (
 
 
 def loans(rows: int) -> pd.DataFrame:
-    """Return made-up loans; ``bad`` says which were not paid back."""
-    chance = np.random.default_rng(_SEED)
+    """Return synthetic loan data. The ``bad`` column marks defaults."""
+    rng = np.random.default_rng(_SEED)
     frame = pd.DataFrame(
         {
-            "income": chance.normal(3200, 900, rows).clip(800),
-            "debt": chance.gamma(2.0, 2500, rows),
-            "age": chance.integers(18, 80, rows).astype(float),
-            "late_payments": chance.poisson(0.6, rows).astype(float),
+            "income": rng.normal(3200, 900, rows).clip(800),
+            "debt": rng.gamma(2.0, 2500, rows),
+            "age": rng.integers(18, 80, rows).astype(float),
+            "late_payments": rng.poisson(0.6, rows).astype(float),
         }
     )
-    danger = frame["debt"] / frame["income"] * 0.5 + frame["late_payments"] * 0.9 - 1.8
-    frame["bad"] = (chance.random(rows) < 1 / (1 + np.exp(-danger))).astype(int)
+    log_odds = frame["debt"] / frame["income"] * 0.5 + frame["late_payments"] * 0.9 - 1.8
+    frame["bad"] = (rng.random(rows) < 1 / (1 + np.exp(-log_odds))).astype(int)
     return frame
 
 
-def train(attempt: Attempt) -> None:
-    """Train, measure, log and register one version."""
-    frame = loans(attempt.rows)
-    cut = int(attempt.rows * 0.75)
-    training, test = frame[:cut], frame[cut:]
+def train(training_run: Attempt) -> None:
+    """Train, evaluate, log and register one model version."""
+    frame = loans(training_run.rows)
+    split = int(training_run.rows * 0.75)
+    training, test = frame[:split], frame[split:]
     features = [name for name in frame.columns if name != "bad"]
     tags = {
-        "mlflow.user": attempt.user,
-        "mlflow.source.git.commit": attempt.commit,
+        "mlflow.user": training_run.user,
+        "mlflow.source.git.commit": training_run.commit,
         "mlflow.source.git.branch": "main",
         "mlflow.source.git.repoURL": "https://git.example.com/credit-scoring/credit-risk",
-        "mlflow.source.git.dirty": str(attempt.is_dirty).lower(),
+        "mlflow.source.git.dirty": str(training_run.is_dirty).lower(),
     }
-    with mlflow.start_run(run_name=f"loans {attempt.months}", tags=tags):
-        source = f"s3://lake/loans/{attempt.months.replace(' to ', '_')}.parquet"
+    with mlflow.start_run(run_name=f"loans {training_run.months}", tags=tags):
+        source = f"s3://lake/loans/{training_run.months.replace(' to ', '_')}.parquet"
         for part, context in ((training, "training"), (test, "validation")):
             data = mlflow.data.from_pandas(part, source=source, name="loans", targets="bad")
             mlflow.log_input(data, context=context)
-        mlflow.log_params({**attempt.model.get_params(), "features": ", ".join(features)})
-        model = attempt.model.fit(training[features], training["bad"])
+        mlflow.log_params({**training_run.model.get_params(), "features": ", ".join(features)})
+        model = training_run.model.fit(training[features], training["bad"])
         mlflow.log_metrics(measured(model, test[features], test["bad"]))
         signature = mlflow.models.infer_signature(test[features], model.predict(test[features]))
         mlflow.sklearn.log_model(
@@ -85,26 +86,26 @@ def train(attempt: Attempt) -> None:
         )
 
 
-def measured(model: Any, features: pd.DataFrame, truth: pd.Series) -> dict[str, float]:
-    """Return how well the model tells good loans from bad ones."""
-    said, likely = model.predict(features), model.predict_proba(features)[:, 1]
+def measured(model: Any, features: pd.DataFrame, labels: pd.Series) -> dict[str, float]:
+    """Return the model's classification metrics."""
+    predictions, probabilities = model.predict(features), model.predict_proba(features)[:, 1]
     return {
-        "auc": roc_auc_score(truth, likely),
-        "accuracy": accuracy_score(truth, said),
-        "f1": f1_score(truth, said),
-        "precision": precision_score(truth, said, zero_division=0),
-        "recall": recall_score(truth, said),
+        "auc": roc_auc_score(labels, probabilities),
+        "accuracy": accuracy_score(labels, predictions),
+        "f1": f1_score(labels, predictions),
+        "precision": precision_score(labels, predictions, zero_division=0),
+        "recall": recall_score(labels, predictions),
     }
 
 
 def main() -> None:
-    """Train what is not there yet; the first one is the champion."""
+    """Train the missing versions and make version 1 the champion."""
     client = mlflow.MlflowClient()
-    there = len(client.search_model_versions(f"name='{NAME}'"))
+    existing_count = len(client.search_model_versions(f"name='{NAME}'"))
     mlflow.set_experiment("credit-scoring")
-    for attempt in ATTEMPTS[there:]:
-        train(attempt)
-    if not there:
+    for training_run in ATTEMPTS[existing_count:]:
+        train(training_run)
+    if not existing_count:
         client.set_registered_model_alias(NAME, "champion", "1")
 
 

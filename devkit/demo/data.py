@@ -1,6 +1,7 @@
-"""The data that the demo's credit models were trained on, as DVC and the lake named it.
+"""DVC and Delta Lake metadata for the training data of the demo credit models.
 
-The last two were trained beside the pipeline: they have no dvc.lock, so that nobody can say what changed.
+The last two models were trained outside the pipeline. They have no dvc.lock, so their data changes
+are unknown.
 """
 
 import hashlib
@@ -9,7 +10,7 @@ from typing import Final
 
 LOANS: Final = "data/loans.parquet"
 _TABLE: Final = "c5a1c3f2-6a0e-4a57-9b1e-2f6d0f6b7a11"
-#: State of the loans → version of the bureau's table at that time.
+# Loan data revision → version and timestamp of the credit bureau table.
 _BUREAU: Final = {
     "2019-2025": (188, "2026-01-05T02:11:40Z"),
     "2019-2026-06": (214, "2026-07-02T02:13:05Z"),
@@ -17,7 +18,7 @@ _BUREAU: Final = {
 
 
 def lock(number: int, loans: str) -> bytes:
-    """Return the dvc.lock of a version that was trained on that state of the loans."""
+    """Return the dvc.lock of a model version trained on the given loan data revision."""
     prepared = f"{loans} prepared"
     stages = [
         _stage("prepare", {LOANS: loans, "src/prepare.py": "prepare"}, {"data/features": prepared}),
@@ -31,7 +32,7 @@ def lock(number: int, loans: str) -> bytes:
 
 
 def tables(loans: str) -> bytes:
-    """Return what the lake says: the version of the credit bureau's table, and the postcodes' file."""
+    """Return a datasets report that lists the credit bureau table and the postcode file."""
     version, at = _BUREAU[loans]
     bureau = {
         "name": "bureau",
@@ -49,9 +50,9 @@ def tables(loans: str) -> bytes:
     return json.dumps(document).encode()
 
 
-def _stage(name: str, reads: dict[str, str], makes: dict[str, str]) -> str:
+def _stage(name: str, dependencies: dict[str, str], outputs: dict[str, str]) -> str:
     lines = [f"  {name}:", f"    cmd: python src/{name}.py"]
-    for part, items in (("deps", reads), ("outs", makes)):
+    for part, items in (("deps", dependencies), ("outs", outputs)):
         lines.append(f"    {part}:")
         for path, state in items.items():
             md5 = hashlib.md5(state.encode(), usedforsecurity=False).hexdigest()

@@ -1,4 +1,4 @@
-"""The demo's model registry: the MLflow server of `make run`, its webhook, and who its users are."""
+"""Connect the demo to the local MLflow server: registry, webhook and user identities."""
 
 from typing import Final
 
@@ -15,7 +15,7 @@ from models_registry.webhooks import address_of
 PROJECT: Final = "credit-scoring"
 SECRET: Final = f"{PROJECT}.webhook"
 USERS: Final = {"mei": "meit", "lena": "lvogt"}
-"""Accounts and their names in MLflow."""
+"""MLflow usernames by Gatehouse username."""
 _API: Final = "/api/2.0/mlflow/webhooks"
 _EVENTS: Final = (
     ("REGISTERED_MODEL", "CREATED"),
@@ -28,10 +28,10 @@ _EVENTS: Final = (
 
 
 def connect(tracking_url: str, portal_url: str, secret: str) -> Registry | None:
-    """Let the demo's credit project read the server; the same again changes nothing.
+    """Connect the credit scoring project to the MLflow server. This is idempotent.
 
     Returns:
-        The registry; None where there is no such project.
+        The registry, or None if the project does not exist.
     """
     project = Project.objects.filter(slug=PROJECT).first()
     if project is None:
@@ -55,15 +55,15 @@ def _name_users() -> None:
         try:
             add_identity(account, kind=IdentityKind.MLFLOW, value=name, by=the_portal())
         except AlreadyExists:
-            continue  # somebody else took the name; the demo does not insist
+            continue  # another user has this identity; skip it
 
 
 def _hook(tracking_url: str, url: str, secret: str) -> None:
-    """Make the webhook anew: the portal's port may have changed, and MLflow does not tell secrets."""
+    """Recreate the webhook, because the Gatehouse port may have changed and MLflow hides secrets."""
     with httpx.Client(base_url=tracking_url, trust_env=False, timeout=30) as mlflow:
-        for each in mlflow.get(_API).raise_for_status().json().get("webhooks", []):
-            if each.get("name") == "gatehouse":
-                mlflow.delete(f"{_API}/{each['webhook_id']}")
+        for webhook in mlflow.get(_API).raise_for_status().json().get("webhooks", []):
+            if webhook.get("name") == "gatehouse":
+                mlflow.delete(f"{_API}/{webhook['webhook_id']}")
         body = {
             "name": "gatehouse",
             "url": url,

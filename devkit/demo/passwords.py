@@ -1,17 +1,17 @@
-"""The digests of the demo's password, which everybody can read in the terminal."""
+"""Fast hashing for the demo password, which is printed in the terminal and is not secret."""
 
 from django.contrib.auth.hashers import PBKDF2PasswordHasher
 from django.test.utils import override_settings
 
 
 class QuickHasher(PBKDF2PasswordHasher):
-    """Django's own with few rounds; whoever signs in gets a digest of the usual strength."""
+    """PBKDF2 with few iterations. Django upgrades the hash when the user signs in."""
 
     iterations = 1000
 
 
 def quick_digests() -> override_settings:
-    """Return a context in which a dozen accounts are made in no time."""
+    """Return a context manager that enables the fast hasher."""
     return override_settings(
         PASSWORD_HASHERS=[f"{QuickHasher.__module__}.{QuickHasher.__qualname__}"]
     )

@@ -1,4 +1,4 @@
-"""What the demo's pipelines and people do, one line each."""
+"""Helpers that simulate CI pipelines and approvers in the demo."""
 
 import hashlib
 import io
@@ -30,7 +30,7 @@ _FILE_NAMES = {"junit": "junit.xml", "dvc": "dvc.lock"}
 
 @dataclass(frozen=True)
 class Pipeline:
-    """The pipeline of one project."""
+    """A project's simulated CI pipeline."""
 
     project: Project
     account: User
@@ -43,10 +43,10 @@ class Pipeline:
         kind: str = ArtifactKind.IMAGE,
         fault: str = "",
     ) -> ArtifactVersion:
-        """Register what was built. ``fault`` names a way in which the sandbox cannot start it."""
+        """Register an artifact version. ``fault`` names a failure for the sandbox cluster to simulate."""
         seed = hashlib.sha256(f"{self.project.slug}/{artifact}:{version}".encode()).hexdigest()
         name = f"{fault}-{artifact}" if fault else artifact
-        built, _ = register_artifact_version(
+        artifact_version, _ = register_artifact_version(
             self.project,
             artifact=artifact,
             kind=kind,
@@ -63,10 +63,10 @@ class Pipeline:
             build_url=f"{CI}/{self.project.slug}/builds/{int(seed[:4], 16)}",
             by=self.account,
         )
-        return built
+        return artifact_version
 
     def report(self, version: ArtifactVersion, reports: Mapping[str, bytes]) -> None:
-        """Upload reports, by kind."""
+        """Upload reports, keyed by evidence kind."""
         for kind, content in reports.items():
             add_evidence(
                 version,
@@ -77,7 +77,7 @@ class Pipeline:
             )
 
     def seal(self, version: str, *items: ArtifactVersion, notes: str = "") -> Release:
-        """Seal a release."""
+        """Create a release."""
         return seal_release(
             self.project,
             version=version,
@@ -87,39 +87,41 @@ class Pipeline:
         )
 
     def ask(
-        self, release: Release, environment: Environment, reason: str, **more: Any
+        self, release: Release, environment: Environment, reason: str, **options: Any
     ) -> ChangeRequest:
-        """Open a change request, and do for it what a worker would."""
-        request = submit(release, environment, reason=reason, by=self.account, **more)
+        """Submit a change request and perform its dry run, as a worker would."""
+        request = submit(release, environment, reason=reason, by=self.account, **options)
         dry_run(request.number)
         request.refresh_from_db()
         return request
 
 
-def sign(request: ChangeRequest, person: User, comment: str = "") -> None:
-    """Approve what stands there now; the MLflow of the invented history still has its models."""
+def sign(request: ChangeRequest, user: User, comment: str = "") -> None:
+    """Approve the current statement, after marking its models as confirmed by the fictional MLflow."""
     for version in ModelVersion.objects.filter(artifact_version__releases=request.release_id):
         settle_look(version, "")
-    approve(request.number, statement_digest=_digest(request), comment=comment, by=person)
+    approve(request.number, statement_digest=_digest(request), comment=comment, by=user)
 
 
-def refuse(request: ChangeRequest, person: User, comment: str) -> None:
-    """Reject it."""
-    reject(request.number, statement_digest=_digest(request), comment=comment, by=person)
+def refuse(request: ChangeRequest, user: User, comment: str) -> None:
+    """Reject the request."""
+    reject(request.number, statement_digest=_digest(request), comment=comment, by=user)
 
 
 def deploy(
     request: ChangeRequest, expected: ChangeRequestState = ChangeRequestState.DEPLOYED
 ) -> None:
-    """Carry it out here and now, and make sure that the story goes as told."""
+    """Deploy the request in this process and check that it ends in the expected state."""
     deploy_and_wait(request.number, worker="worker")
     request.refresh_from_db()
     if request.state != expected:
-        raise RuntimeError(f"The demo went astray: {request.label} is {request.state}.")
+        raise RuntimeError(
+            f"Cannot load the demo: {request.label} is {request.state}, expected {expected}."
+        )
 
 
 def _digest(request: ChangeRequest) -> str:
     request.refresh_from_db()
     if request.statement is None:
-        raise RuntimeError(f"The demo went astray: {request.label} has no statement.")
+        raise RuntimeError(f"Cannot load the demo: {request.label} has no approval statement.")
     return request.statement.digest

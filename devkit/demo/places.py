@@ -1,4 +1,4 @@
-"""The projects, environments and targets of the demo."""
+"""Demo projects, environments and deployment targets."""
 
 from dataclasses import dataclass
 
@@ -13,12 +13,12 @@ from deployments.clients.cluster import WorkloadKind
 from deployments.models import Cluster
 
 ROLLOUT_SECONDS = 60
-"""How long the demo waits for a rollout: an image that cannot start is known well before."""
+"""Rollout timeout. The sandbox cluster reports a failing image well within this time."""
 
 CANARY = (10, 50)
-"""Percent of the requests that a new model answers first in production …"""
+"""Traffic percentages for the canary steps of a model in production."""
 CANARY_SECONDS = 5
-"""… for so long each: long enough to watch."""
+"""Duration of each canary step, long enough to watch in the UI."""
 
 
 @dataclass(frozen=True)
@@ -40,10 +40,10 @@ def create_place(slug: str, name: str, description: str, risk_tier: str, *, by: 
     return Place(project, staging, production)
 
 
-def reach_by_cluster(place: Place, cluster: Cluster, server: str, *, by: User) -> None:
-    """Give both environments a namespace of the cluster, and make the namespaces."""
-    for environment in (place.staging, place.production):
-        namespace = f"{place.project.slug}-{environment.name}"
+def reach_by_cluster(demo_project: Place, cluster: Cluster, server: str, *, by: User) -> None:
+    """Create a namespace for each environment and set it as the deployment target."""
+    for environment in (demo_project.staging, demo_project.production):
+        namespace = f"{demo_project.project.slug}-{environment.name}"
         _make_namespace(server, namespace)
         set_target(
             environment,
@@ -57,27 +57,27 @@ def reach_by_cluster(place: Place, cluster: Cluster, server: str, *, by: User) -
         )
 
 
-def bind_images(place: Place, replicas: dict[str, int], *, by: User) -> None:
-    """Bind every image of the project to a workload of its own name."""
-    images = Artifact.objects.filter(project=place.project, kind=ArtifactKind.IMAGE)
+def bind_images(demo_project: Place, replicas: dict[str, int], *, by: User) -> None:
+    """Bind each of the project's images to a workload with the same name."""
+    images = Artifact.objects.filter(project=demo_project.project, kind=ArtifactKind.IMAGE)
     for image in images:
-        for environment in (place.staging, place.production):
+        for environment in (demo_project.staging, demo_project.production):
             spec = BindingSpec(
                 workload=image.name, container="app", replicas=replicas.get(image.name, 2)
             )
             add_binding(environment, image, spec, by=by)
 
 
-def bind_models(place: Place, *, by: User) -> None:
-    """Let KServe serve every model of the project; in production a new one takes over part by part."""
-    for model in Artifact.objects.filter(project=place.project, kind=ArtifactKind.MODEL):
-        for environment in (place.staging, place.production):
+def bind_models(demo_project: Place, *, by: User) -> None:
+    """Bind each of the project's models to KServe, with a canary rollout in production."""
+    for model in Artifact.objects.filter(project=demo_project.project, kind=ArtifactKind.MODEL):
+        for environment in (demo_project.staging, demo_project.production):
             spec = BindingSpec(
                 workload=model.name,
                 workload_kind=WorkloadKind.INFERENCE_SERVICE,
                 model_format="sklearn",
                 replicas=1,
-                canary_percents=CANARY if environment == place.production else (),
+                canary_percents=CANARY if environment == demo_project.production else (),
                 canary_hold_seconds=CANARY_SECONDS,
             )
             add_binding(environment, model, spec, by=by)
@@ -85,6 +85,6 @@ def bind_models(place: Place, *, by: User) -> None:
 
 def _make_namespace(server: str, name: str) -> None:
     body = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
-    answer = httpx.post(f"{server}/api/v1/namespaces", json=body, timeout=10)
-    if answer.status_code != httpx.codes.CONFLICT:
-        answer.raise_for_status()
+    response = httpx.post(f"{server}/api/v1/namespaces", json=body, timeout=10)
+    if response.status_code != httpx.codes.CONFLICT:
+        response.raise_for_status()

@@ -1,4 +1,4 @@
-"""The policies of the demo: one for staging, one for production, one for models in production."""
+"""Demo policies for services and models, in staging and in production."""
 
 from typing import Any
 
@@ -17,14 +17,14 @@ _TESTS = {
 }
 _COVERAGE = {
     "name": "coverage",
-    "title": "At least 80 % of the lines are covered",
+    "title": "Line coverage is at least 80%",
     "applies_to": {"kinds": ["image"]},
     "evidence": "coverage",
     "expression": "evidence.line_percent >= 80",
 }
 _SCAN = {
     "name": "scan",
-    "title": "No critical finding",
+    "title": "No critical findings",
     "applies_to": {"kinds": ["image"]},
     "evidence": "sarif",
     "expression": "evidence.critical == 0 && evidence.ungraded == 0",
@@ -32,7 +32,7 @@ _SCAN = {
 }
 _AUC = {
     "name": "champion",
-    "title": "Not worse than the champion, and no group left behind",
+    "title": "No regression against the champion, overall or by age group",
     "applies_to": {"kinds": ["model"]},
     "compare": {
         "metrics": [
@@ -55,20 +55,20 @@ _AUC = {
 }
 _FAIRNESS = {
     "name": "fairness",
-    "title": "Approval rates between groups keep the four-fifths rule",
+    "title": "Approval rates meet the four-fifths rule",
     "applies_to": {"kinds": ["model"]},
     "fairness": {"preset": "four-fifths", "attributes": ["sex", "age"], "min_n": 500},
 }
 _REPRODUCIBLE = {
     "name": "reproducible",
-    "title": "The training can be repeated",
+    "title": "Training is reproducible",
     "applies_to": {"kinds": ["model"]},
     "reproducibility": {},
 }
 
 _CARD = {
     "name": "card",
-    "title": "Its model card is complete and reviewed",
+    "title": "Model card is complete and reviewed",
     "applies_to": {"kinds": ["model"]},
     "expression": "card.complete && card.reviewed && !card.overdue",
     "on_fail": "warn",
@@ -83,7 +83,7 @@ _ENGINEERING = _rule("engineering", "Engineering", "developer", "release-manager
 _SECURITY = _rule("security", "Security", "security")
 _RISK = _rule("risk", "Risk and compliance", "risk")
 _PRODUCT = _rule("product", "Product owner", "product-owner")
-_ON_CALL = _rule("on-call", "On call", "operator", "release-manager")
+_ON_CALL = _rule("on-call", "On-call", "operator", "release-manager")
 _WAY_BACK = {"approvals": [_ON_CALL], "after_failed_verification": True}
 _SCIENCE = _rule("data-science", "Data science", "data-scientist")
 _VALIDATION = _rule("validation", "Independent validation", "validator")
@@ -93,7 +93,7 @@ DOCUMENTS: dict[str, tuple[str, dict[str, Any]]] = {
         "Services in staging",
         {
             "schema": "gatehouse.policy/v1",
-            "description": "What a service must show before it runs in staging.",
+            "description": "Requirements for deploying a service to staging.",
             "gates": [_TESTS, _COVERAGE, _SCAN],
             "approvals": [_ENGINEERING, _SECURITY],
             "rollback": _WAY_BACK,
@@ -105,7 +105,10 @@ DOCUMENTS: dict[str, tuple[str, dict[str, Any]]] = {
         "Services in production",
         {
             "schema": "gatehouse.policy/v1",
-            "description": "Three functions sign what was verified in staging.",
+            "description": (
+                "Requires verification in staging and approvals from engineering, security and "
+                "risk."
+            ),
             "gates": [_TESTS, _COVERAGE, _SCAN],
             "requires": {"verified_in": ["staging"]},
             "approvals": [_ENGINEERING, _SECURITY, _RISK],
@@ -118,7 +121,7 @@ DOCUMENTS: dict[str, tuple[str, dict[str, Any]]] = {
         "Models in staging",
         {
             "schema": "gatehouse.policy/v1",
-            "description": "A model and the service that serves it, tried together.",
+            "description": "Requirements for testing a model and its API together in staging.",
             "gates": [_TESTS, _AUC, _FAIRNESS],
             "approvals": [_SCIENCE, _VALIDATION],
             "separation_of_duties": {"unknown_authors": "allow"},
@@ -129,7 +132,10 @@ DOCUMENTS: dict[str, tuple[str, dict[str, Any]]] = {
         "Models in production",
         {
             "schema": "gatehouse.policy/v1",
-            "description": "Decisions about people: validated independently, accepted by risk and product.",
+            "description": (
+                "Models that make decisions about people require independent validation and "
+                "approvals from risk and product."
+            ),
             "gates": [_TESTS, _SCAN, _AUC, _FAIRNESS, _REPRODUCIBLE, _CARD],
             "requires": {"verified_in": ["staging"]},
             "approvals": [_VALIDATION, _RISK, _PRODUCT],
@@ -141,7 +147,7 @@ DOCUMENTS: dict[str, tuple[str, dict[str, Any]]] = {
 
 
 def publish_all(*, by: User) -> dict[str, PolicyVersion]:
-    """Write and publish every policy."""
+    """Create and publish all demo policies."""
     published = {}
     for name, (title, document) in DOCUMENTS.items():
         policy = create_policy(name=name, title=title, by=by)

@@ -1,4 +1,4 @@
-"""The demo's personal data: somebody who left is erased, somebody else is to be, and a matter is held."""
+"""Demo privacy data: a completed erasure, a pending erasure and a legal hold."""
 
 from collections.abc import Mapping
 from typing import Final
@@ -22,45 +22,45 @@ LEAVERS: Final = (
 )
 
 
-def hire_leavers(project: Project, people: dict[str, User]) -> None:
-    """Add those who will leave; nobody signs in as them, so they have no password."""
-    admin = people["admin"]
+def hire_leavers(project: Project, users: dict[str, User]) -> None:
+    """Create the users who later leave. They have no password and cannot sign in."""
+    admin = users["admin"]
     developer = Role.objects.get(slug="developer")
     for username, full_name, job_title, login in LEAVERS:
-        person = create_person(
+        user = create_person(
             username=username,
             full_name=full_name,
             email=f"{username}@{DOMAIN}",
             job_title=job_title,
             by=admin,
         )
-        add_identity(person, kind=IdentityKind.SCM_LOGIN, value=login, by=admin)
-        give_membership(project, role=developer, user=person, by=admin)
-        people[username] = person
+        add_identity(user, kind=IdentityKind.SCM_LOGIN, value=login, by=admin)
+        give_membership(project, role=developer, user=user, by=admin)
+        users[username] = user
 
 
-def let_them_leave(people: Mapping[str, User]) -> None:
-    """Deactivate them: nothing is deleted by that."""
+def let_them_leave(users: Mapping[str, User]) -> None:
+    """Deactivate the users who leave. Their data is not deleted."""
     for username, *_ in LEAVERS:
-        deactivate_person(people[username], by=people["admin"])
+        deactivate_person(users[username], by=users["admin"])
 
 
-def hold(request: ChangeRequest, people: Mapping[str, User]) -> None:
-    """Keep everything about a request: somebody asked what was decided there."""
+def hold(request: ChangeRequest, users: Mapping[str, User]) -> None:
+    """Place a legal hold on a change request."""
     place_hold(
         kind=HoldKind.CHANGE_REQUEST,
         about=str(request.number),
-        reason="Matter 2026-14: why instant transfers did not go live before quarter-end.",
-        by=people["rashid"],
+        reason="Case 2026-14: inquiry into why instant transfers did not launch before quarter-end.",
+        by=users["rashid"],
     )
 
 
-def ask_to_erase(person: User, basis: ErasureBasis, people: Mapping[str, User]) -> Erasure:
-    """Ask; it waits for a second person."""
-    return request_erasure(person, basis=basis, by=people["rashid"])
+def ask_to_erase(user: User, basis: ErasureBasis, users: Mapping[str, User]) -> Erasure:
+    """Request an erasure, which a second user must confirm."""
+    return request_erasure(user, basis=basis, by=users["rashid"])
 
 
-def confirm_and_erase(erasure: Erasure, people: Mapping[str, User]) -> None:
-    """Confirm it, and carry it out; a worker adds the receipt once that is signed."""
-    confirm_erasure(erasure.pk, by=people["admin"])
+def confirm_and_erase(erasure: Erasure, users: Mapping[str, User]) -> None:
+    """Confirm and execute the erasure. A worker adds the receipt after the log is signed."""
+    confirm_erasure(erasure.pk, by=users["admin"])
     erase_person(erasure.pk)

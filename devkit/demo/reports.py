@@ -1,21 +1,21 @@
-"""The reports that the demo's pipelines upload."""
+"""Build the reports that the demo pipelines upload."""
 
 import json
 from typing import Any, NamedTuple
 from xml.etree import ElementTree as ET
 
 _CASES = (
-    "test_a_transfer_moves_the_amount_once",
-    "test_a_transfer_without_cover_is_refused",
-    "test_two_transfers_at_once_keep_the_balance",
-    "test_a_retry_with_the_same_key_is_answered_the_same",
+    "test_transfer_debits_account_once",
+    "test_transfer_rejects_insufficient_funds",
+    "test_concurrent_transfers_preserve_balance",
+    "test_retry_with_same_key_is_idempotent",
     "test_amounts_are_rounded_half_even",
     "test_the_ledger_balances_after_every_posting",
 )
 
 
 def junit(suite: str, *, failing: str = "") -> bytes:
-    """Return a JUnit report; ``failing`` names a case that fails."""
+    """Return a JUnit report. ``failing`` names a test case that fails."""
     root = ET.Element("testsuite", name=suite)
     for position, name in enumerate(_CASES):
         case = ET.SubElement(root, "testcase", classname=suite, name=name, time=f"0.{position}7")
@@ -30,17 +30,17 @@ def metrics(**values: Any) -> bytes:
 
 
 def measured(*, coverage: float, lines: int, duration_minutes: int) -> dict[str, bytes]:
-    """Return what the tests of an image reached, as coverage.py writes it, and what else was measured."""
+    """Return a coverage.py report and a metrics report, keyed by evidence kind."""
     covered = round(lines * coverage / 100)
     counts = {"covered_lines": covered, "num_statements": lines}
     files = {"ledger/transfers.py": {"summary": counts}}
     report = {"meta": {"format": 3, "version": "7.6.1"}, "files": files, "totals": counts}
-    numbers = metrics(coverage=coverage, lines=lines, duration_minutes=duration_minutes)
-    return {"coverage": json.dumps(report).encode(), "metrics": numbers}
+    metrics_report = metrics(coverage=coverage, lines=lines, duration_minutes=duration_minutes)
+    return {"coverage": json.dumps(report).encode(), "metrics": metrics_report}
 
 
 class Flaw(NamedTuple):
-    """A vulnerability of the base image, as the public knows it."""
+    """A published vulnerability in the base image."""
 
     id: str
     title: str
@@ -56,20 +56,25 @@ _HIGH = (
 
 
 def sarif(*, critical: int = 0, high: int = 0) -> bytes:
-    """Return what an image scanner found, as SARIF."""
-    found = [*_CRITICAL[:critical], *_HIGH[:high]]
+    """Return an image scan report in SARIF format."""
+    vulnerabilities = [*_CRITICAL[:critical], *_HIGH[:high]]
     results = [
         {
-            "ruleId": each.id,
+            "ruleId": vulnerability.id,
             "ruleIndex": position,
             "level": "error",
-            "message": {"text": each.title},
-            "locations": [{"physicalLocation": {"artifactLocation": {"uri": each.package}}}],
-            "properties": {"security-severity": each.score},
+            "message": {"text": vulnerability.title},
+            "locations": [
+                {"physicalLocation": {"artifactLocation": {"uri": vulnerability.package}}}
+            ],
+            "properties": {"security-severity": vulnerability.score},
         }
-        for position, each in enumerate(found)
+        for position, vulnerability in enumerate(vulnerabilities)
     ]
-    rules = [{"id": each.id, "shortDescription": {"text": each.title}} for each in found]
+    rules = [
+        {"id": vulnerability.id, "shortDescription": {"text": vulnerability.title}}
+        for vulnerability in vulnerabilities
+    ]
     driver = {"name": "image-scan", "rules": rules}
     run = {"tool": {"driver": driver}, "results": results}
     return json.dumps({"version": "2.1.0", "runs": [run]}).encode()

@@ -1,4 +1,4 @@
-"""The demo's retraining: a pipeline that belongs to the invented history, so nobody calls it."""
+"""Demo retraining. The training pipeline is fictional and is never called."""
 
 from typing import Final
 
@@ -24,9 +24,9 @@ _HOLDER: Final = "worker"
 
 
 def open_pipeline(project: Project, *, by: User) -> RetrainingTrigger:
-    """Say what trains the project's models again.
+    """Create the project's retraining trigger.
 
-    By a trigger token: such a pipeline cannot be looked after, so no worker ever tries to.
+    A pipeline started with a trigger token cannot be polled, so no worker tries to contact it.
     """
     spec = TriggerSpec(
         kind=TriggerKind.GITLAB_TRIGGER,
@@ -41,11 +41,13 @@ def open_pipeline(project: Project, *, by: User) -> RetrainingTrigger:
 
 
 def begin(model: RegisteredModel, reason: str, pipeline: int, *, by: User) -> RetrainingRequest:
-    """Ask for it, and let the pipeline have taken it."""
+    """Request retraining and record that the pipeline has started."""
     request = request_retraining(model, reason=reason, by=by)
     if claim_retraining(request.pk, holder=_HOLDER) is None:
-        raise RuntimeError("The demo went astray: somebody else sees to the retraining.")
+        raise RuntimeError(
+            "Cannot load the demo: another worker has claimed the retraining request."
+        )
     note_call(request, holder=_HOLDER)
-    begun = Begun(str(pipeline), f"{_RUNS}/{pipeline}")
-    note_begun(request, begun, looks=False, holder=_HOLDER)
+    started_run = Begun(str(pipeline), f"{_RUNS}/{pipeline}")
+    note_begun(request, started_run, looks=False, holder=_HOLDER)
     return request

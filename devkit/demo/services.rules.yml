@@ -1,4 +1,4 @@
-# What the demo's firm wants to be told about its services, by the sandbox cluster's metrics.
+# Alerting rules for the demo services, based on the sandbox cluster's metrics.
 groups:
   - name: services
     rules:
@@ -13,4 +13,4 @@ groups:
           severity: critical
           namespace: "{{ $labels.destination_workload_namespace }}"
         annotations:
-          summary: "More than 2 % of the requests to {{ $labels.destination_workload }} fail."
+          summary: "More than 2% of requests to {{ $labels.destination_workload }} are failing."

@@ -1,6 +1,6 @@
-"""The credit models of the demo as MLflow said of them, and what was measured group by group.
+"""Demo credit model versions, with their MLflow metadata and per-group metrics.
 
-Their MLflow is part of the invented history: what was taken in from it stays here, and nobody reads it now.
+The MLflow server is fictional. Its data is imported directly, and the registry is then deactivated.
 """
 
 import hashlib
@@ -42,13 +42,13 @@ _GROUPS: Final = (
 
 @dataclass(frozen=True)
 class Training:
-    """One version of the model: what went in, and what came out.
+    """The inputs and results of training one model version.
 
     Attributes:
-        rates: share of applications that are accepted, group by group as in ``_GROUPS``.
-        separation: AUC, likewise.
-        loans: name of the training data's state; its digest is over that.
-        weak: trained beside DVC's pipeline, so that MLflow's own digest is all there is.
+        rates: the acceptance rate of each group in ``_GROUPS``.
+        separation: the AUC of each group in ``_GROUPS``.
+        loans: the training data revision, from which the dataset digest is derived.
+        weak: trained outside the DVC pipeline, so only MLflow's weak digest is available.
     """
 
     number: int
@@ -68,8 +68,8 @@ _FOREST: Final = {
     "min_samples_leaf": "40", "subsample": "0.8", "seed": "20261", "features": "38",
 }  # fmt: skip
 TRAININGS: Final = {
-    each.number: each
-    for each in (
+    training.number: training
+    for training in (
         Training(
             7, 0.781, 0.142,
             rates=(0.412, 0.468, 0.374, 0.463, 0.441, 0.447, 0.440),
@@ -121,54 +121,63 @@ TRAININGS: Final = {
 WATCHED: Final = (
     (10.5, 0.780, 0.142), (8.5, 0.778, 0.143), (6.5, 0.773, 0.146), (4.5, 0.767, 0.151), (2.5, 0.759, 0.157),
 )  # fmt: skip
-"""Days ago, and what a monitor measured of model 7 in production then: AUC and Brier score."""
+"""Production monitoring results for model 7, as (days ago, AUC, Brier score)."""
 
 
 def open_lab(project: Project, *, by: User) -> Registry:
-    """Name the registry of the invented history, and the model in it."""
+    """Create the fictional model registry and its registered model."""
     spec = RegistrySpec(tracking_url=_ADDRESS, name_pattern=NAME)
     registry = create_registry(project, "laboratory", spec, by=by)
     _claim(registry)
-    seen = ModelSeen(NAME, created_at=timezone.now(), description="Decides on consumer loans.")
-    take_in_models(registry, [seen], holder=_HOLDER, by=the_portal())
+    remote = ModelSeen(
+        NAME, created_at=timezone.now(), description="Scores consumer loan applications."
+    )
+    take_in_models(registry, [remote], holder=_HOLDER, by=the_portal())
     release(registry, holder=_HOLDER)
     return registry
 
 
 def close_lab(registry: Registry, *, by: User) -> None:
-    """Let nobody read it any more: there is no such server."""
+    """Deactivate the registry so that workers do not try to sync it."""
     spec = RegistrySpec(tracking_url=_ADDRESS, name_pattern=NAME, is_active=False)
     change_registry(registry, spec, by=by)
 
 
 def take_in(
-    registry: Registry, training: Training, author: User, answers: RetrainingRequest | None = None
+    registry: Registry,
+    training: Training,
+    author: User,
+    retraining_request: RetrainingRequest | None = None,
 ) -> ArtifactVersion:
-    """Let the version come out of the laboratory, with its run; return what may be released."""
-    mail = f"{author.username}@{DOMAIN}"
-    run = _run(training, mail, {RETRAINING_TAG: answers.own_id} if answers else {})
-    seen = VersionSeen(
+    """Import a model version with its run and return the resulting artifact version."""
+    email = f"{author.username}@{DOMAIN}"
+    run = _run(
+        training, email, {RETRAINING_TAG: retraining_request.own_id} if retraining_request else {}
+    )
+    remote = VersionSeen(
         model=NAME,
         number=training.number,
         created_at=timezone.now(),
         status="READY",
         source=f"s3://models/credit/{run.run_id}/model",
         run_id=run.run_id,
-        registered_by=mail,
+        registered_by=email,
     )
     _claim(registry)
-    portal = the_portal()
-    take_in_versions(registry, [seen], {run.run_id: run}, holder=_HOLDER, by=portal)
+    system_user = the_portal()
+    take_in_versions(registry, [remote], {run.run_id: run}, holder=_HOLDER, by=system_user)
     release(registry, holder=_HOLDER)
-    waiting = ModelVersion.objects.get(model__registry=registry, number=training.number)
-    made = complete_version(waiting, _files(training, seen.source), by=portal).artifact_version
-    if made is None:
-        raise RuntimeError("The demo went astray: a complete version has no digest.")
-    return made
+    model_version = ModelVersion.objects.get(model__registry=registry, number=training.number)
+    artifact_version = complete_version(
+        model_version, _files(training, remote.source), by=system_user
+    ).artifact_version
+    if artifact_version is None:
+        raise RuntimeError("Cannot load the demo: the imported model version has no digest.")
+    return artifact_version
 
 
 def fairness(training: Training) -> bytes:
-    """Return the report of the groups."""
+    """Return a fairness report with per-group metrics."""
     slices = [
         {
             "attribute": attribute,
@@ -191,22 +200,22 @@ def fairness(training: Training) -> bytes:
 
 def _claim(registry: Registry) -> None:
     if claim(registry.pk, holder=_HOLDER) is None:
-        raise RuntimeError("The demo went astray: somebody else reads the laboratory.")
+        raise RuntimeError("Cannot load the demo: another worker is syncing the model registry.")
 
 
-def _run(training: Training, mail: str, more: Mapping[str, str]) -> RunSeen:
+def _run(training: Training, email: str, extra_tags: Mapping[str, str]) -> RunSeen:
     seed = hashlib.sha256(f"{NAME} {training.number}".encode()).hexdigest()
     tags = {
         "mlflow.source.git.commit": seed[:40],
         "mlflow.source.git.branch": "main",
         "mlflow.source.git.repoURL": "https://git.demo.example/credit-scoring/credit-model",
         "gatehouse.image": _IMAGE + hashlib.sha256(b"training image").hexdigest(),
-        **more,
+        **extra_tags,
     }
     if training.is_dirty is not None:
         tags["mlflow.source.git.dirty"] = str(training.is_dirty).lower()
     now = timezone.now()
-    measured = {"auc": training.auc, "brier": training.brier, **training.metrics}
+    metrics = {"auc": training.auc, "brier": training.brier, **training.metrics}
     at = int(now.timestamp() * 1000)
     return RunSeen(
         run_id=seed[:32],
@@ -215,11 +224,11 @@ def _run(training: Training, mail: str, more: Mapping[str, str]) -> RunSeen:
         status="FINISHED",
         began_at=now,
         ended_at=now,
-        user=mail,
+        user=email,
         tags=tags,
         parameters=dict(training.parameters),
         metrics=[
-            {"key": key, "value": value, "step": 0, "at": at} for key, value in measured.items()
+            {"key": key, "value": value, "step": 0, "at": at} for key, value in metrics.items()
         ],
         datasets=[
             _dataset("loans", "training", training.loans, weak=training.weak),
@@ -228,13 +237,13 @@ def _run(training: Training, mail: str, more: Mapping[str, str]) -> RunSeen:
     )
 
 
-def _dataset(name: str, context: str, state: str, *, weak: bool = False) -> dict[str, Any]:
+def _dataset(name: str, context: str, revision: str, *, weak: bool = False) -> dict[str, Any]:
     return {
         "name": name,
-        "digest": _digest(state)[7:15] if weak else _digest(state),
+        "digest": _digest(revision)[7:15] if weak else _digest(revision),
         "strength": "weak" if weak else "strong",
         "source_type": "s3",
-        "source": f"s3://lake/{state.replace(' ', '-')}/data/{name}.parquet",
+        "source": f"s3://lake/{revision.replace(' ', '-')}/data/{name}.parquet",
         "context": context,
         "columns": [],
     }
@@ -255,7 +264,7 @@ def _files(training: Training, uri: str) -> FilesRead:
     ]
     return FilesRead(
         uri,
-        f"The digest is over the {len(files)} files of the model, read by Gatehouse.",
+        f"Gatehouse computed the digest from the model's {len(files)} files.",
         files=files,
         description={"flavors": {"sklearn": {"sklearn_version": "1.9.1"}}},
     )

@@ -1,5 +1,6 @@
-"""The portal's own PostgreSQL and Valkey, and the launcher that starts everything on one machine.
+"""Start Gatehouse on one machine with embedded PostgreSQL and Valkey.
 
-The servers are the binaries of two pip wheels; their Python layers are not used, because they make
-system users and take a killed server for a living one. Nothing here needs Django.
+The server binaries come from two pip wheels. The wheels' Python wrappers are not used, because they
+create system users and mistake a killed server for a running one. This package does not need
+Django.
 """

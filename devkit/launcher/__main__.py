@@ -1,4 +1,4 @@
-"""`python -m devkit.launcher run|stop|reset`: what `make run` and `gatehouse run` call."""
+"""`python -m devkit.launcher run|stop|reset`, used by `make run` and `gatehouse run`."""
 
 import argparse
 import os
@@ -13,29 +13,33 @@ from devkit.launcher.serve_postgres import serve_postgres
 
 def _port(text: str) -> int:
     if not text.isdecimal() or not 0 < int(text) < 65536:  # noqa: PLR2004 -- the last port
-        raise argparse.ArgumentTypeError(f"{text!r} is no port. Give a number from 1 to 65535.")
+        raise argparse.ArgumentTypeError(
+            f"{text!r} is not a valid port. Enter a number from 1 to 65535."
+        )
     return int(text)
 
 
 def _arguments(program: str) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog=program,
-        description="Gatehouse on this machine, with everything it needs.",
-        epilog="For pipelines: gatehouse register, report, release, request, ship, wait, check, verify, "
-        "status, withdraw, doctor; each explains itself with --help.",
+        description="Run Gatehouse and its services on this machine.",
+        epilog=(
+            "Pipeline commands: gatehouse register, report, release, request, ship, wait, check, "
+            "verify, status, withdraw, doctor. Run a command with --help for details."
+        ),
     )
     commands = parser.add_subparsers(dest="command", required=True)
-    runner = commands.add_parser("run", help="start the portal and keep it running")
+    runner = commands.add_parser("run", help="start Gatehouse and keep it running")
     runner.add_argument("--port", type=_port, default=8123)
     runner.add_argument("--demo", action=argparse.BooleanOptionalAction, default=None)
-    commands.add_parser("stop", help="stop the portal that runs here")
-    commands.add_parser("reset", help="stop it and give up its data")
+    commands.add_parser("stop", help="stop the running instance")
+    commands.add_parser("reset", help="stop Gatehouse and delete its data")
     commands.add_parser("serve-postgres")  # used by the supervisor
     return parser.parse_args()
 
 
 def main(program: str = "python -m devkit.launcher") -> int:
-    """Do what the command line says; a sentence and exit status 1 when it cannot be done."""
+    """Run the command. On failure, print the error and return exit status 1."""
     os.umask(0o077)
     arguments = _arguments(program)
     layout = current_layout()
@@ -44,10 +48,10 @@ def main(program: str = "python -m devkit.launcher") -> int:
             case "run":
                 run(layout, arguments.port, demo=arguments.demo)
             case "stop":
-                say("stopped." if instance.stop(layout) else "nothing runs here.")
+                say("stopped." if instance.stop(layout) else "not running.")
             case "reset":
                 reset(layout)
-                say("the data is gone; the packages stay.")
+                say("data deleted. Installed packages were kept.")
             case _:
                 serve_postgres(layout)
     except CannotStart as error:

@@ -1,6 +1,6 @@
-"""The demo's credit model: trained in the MLflow server of `make run`, and its registry in the portal.
+"""Train the demo credit model in the local MLflow server and connect the server to Gatehouse.
 
-Done in the background after every start: MLflow takes its time, and its port may have changed since.
+This runs in the background after every start, because MLflow starts slowly and its port may change.
 """
 
 import subprocess
@@ -20,7 +20,7 @@ _START_SECONDS = 300.0
 
 @dataclass(frozen=True)
 class DemoModels:
-    """One start's work."""
+    """Background task that sets up the demo models."""
 
     server: MlflowServer
     layout: Layout
@@ -28,25 +28,25 @@ class DemoModels:
     say: Callable[[str], None]
 
     def run(self) -> None:
-        """Train the models once, and let the portal know where they are; says a sentence if that fails."""
+        """Train the models once and connect the registry. Print a message on failure."""
         try:
             self._wait()
             preparation.once(self.layout.demo_models, "trained", self._train)
             preparation.manage(self.environment, "connect_demo_models")
         except CannotStart as error:
-            self.say(f"the demo's models are not there: {error}")
+            self.say(f"cannot set up the demo models: {error}")
 
     def _wait(self) -> None:
         deadline = time.monotonic() + _START_SECONDS
         while not self.server.is_ready():
             if time.monotonic() > deadline:
-                raise CannotStart(f"MLflow did not start; see {self.layout.logs / 'mlflow.log'}.")
+                raise CannotStart(f"MLflow did not start. See {self.layout.logs / 'mlflow.log'}.")
             time.sleep(0.5)
 
     def _train(self) -> None:
         inherited = self.server.inherits(self.environment)
-        done = subprocess.run(
-            # -P: the script's neighbours would be found before Python's own modules of the same name.
+        result = subprocess.run(
+            # -P keeps modules next to the script from shadowing the standard library.
             [str(self.server.python), "-P", str(_TRAINING)],
             env={**inherited, MARK: str(self.layout.home)},
             cwd=self.layout.mlflow,
@@ -55,5 +55,5 @@ class DemoModels:
             text=True,
             check=False,
         )
-        if done.returncode:
-            raise CannotStart(f"the training failed:\n{done.stderr[-2000:]}")
+        if result.returncode:
+            raise CannotStart(f"training failed:\n{result.stderr[-2000:]}")

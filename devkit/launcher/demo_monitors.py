@@ -1,6 +1,6 @@
-"""Prometheus and Alertmanager look after the demo's services, and tell the portal.
+"""Set up Prometheus and Alertmanager to monitor the demo services and send alerts to Gatehouse.
 
-Done in the background after every start: the portal's port may have changed since.
+This runs in the background after every start, because the Gatehouse port may change.
 """
 
 from collections.abc import Callable, Mapping
@@ -13,7 +13,7 @@ from devkit.launcher.monitors import Monitors
 
 @dataclass(frozen=True)
 class DemoMonitors:
-    """One start's work."""
+    """Background task that sets up demo monitoring."""
 
     monitors: Monitors
     portal: str
@@ -23,7 +23,7 @@ class DemoMonitors:
     say: Callable[[str], None]
 
     def run(self) -> None:
-        """Let them in once, and start them; says a sentence if that fails."""
+        """Register the alert source once and start both servers. Print a message on failure."""
         services = f"{self.cluster}/sandbox/v1/metrics"
         self.monitors.configure({"gatehouse": self.portal, "services": services}, self.portal)
         try:
@@ -32,4 +32,4 @@ class DemoMonitors:
                 preparation.manage(self.environment, "connect_demo_monitor", token)
             self.launch()
         except CannotStart as error:
-            self.say(f"Prometheus does not look after the demo: {error}")
+            self.say(f"cannot set up Prometheus for the demo: {error}")

@@ -1,5 +1,5 @@
-"""What can keep the portal from starting on this machine."""
+"""Launcher errors."""
 
 
 class CannotStart(Exception):
-    """Something on this machine is in the way; the message says what, and a way out."""
+    """Gatehouse cannot start on this machine. The message gives the cause and the fix."""

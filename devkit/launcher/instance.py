@@ -1,4 +1,4 @@
-"""One launcher per installation: a lock that the operating system gives back, whatever happens."""
+"""Allow one launcher per installation, using a file lock that is released even after a crash."""
 
 import fcntl
 import json
@@ -14,7 +14,7 @@ from devkit.launcher.layout import Layout, typed
 
 
 def holder(layout: Layout) -> tuple[int, int] | None:
-    """Return pid and port of the launcher that runs here, if one does."""
+    """Return the PID and port of the running launcher, or None."""
     try:
         with layout.lock.open("r+") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -27,27 +27,28 @@ def holder(layout: Layout) -> tuple[int, int] | None:
 
 def _announced(lock: Path) -> tuple[int, int]:
     try:
-        seen = json.loads(lock.read_text())
-        return int(seen["pid"]), int(seen["port"])
+        content = json.loads(lock.read_text())
+        return int(content["pid"]), int(content["port"])
     except (OSError, ValueError, KeyError, TypeError):
         return 0, 0
 
 
 @contextmanager
 def only_one(layout: Layout, port: int) -> Iterator[None]:
-    """Hold the lock of ``layout`` for the length of the block.
+    """Hold the installation's launcher lock for the duration of the block.
 
     Raises:
-        CannotStart: another launcher holds it.
+        StartupError: another launcher holds the lock.
     """
     with layout.lock.open("a+") as lock:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError as error:
-            pid, its_port = _announced(layout.lock)
+            pid, running_port = _announced(layout.lock)
             raise CannotStart(
-                f"Gatehouse already runs from this directory: http://localhost:{its_port} "
-                f"(pid {pid}). Use that one, or stop it first:  {typed('stop')}"
+                "Gatehouse is already running from this directory at "
+                f"http://localhost:{running_port} (pid {pid}). Use that instance, or stop it "
+                f"first:  {typed('stop')}"
             ) from error
         lock.truncate(0)
         lock.write(json.dumps({"pid": os.getpid(), "port": port}))
@@ -56,11 +57,11 @@ def only_one(layout: Layout, port: int) -> Iterator[None]:
 
 
 def stop(layout: Layout, seconds: float = 60) -> bool:
-    """Ask the launcher that runs here to stop and wait for it; say whether there was one."""
-    found = holder(layout)
-    if found is None or not found[0]:
+    """Stop the running launcher and wait for it to exit. Return whether one was running."""
+    running = holder(layout)
+    if running is None or not running[0]:
         return False
-    process = psutil.Process(found[0])
+    process = psutil.Process(running[0])
     process.terminate()
     psutil.wait_procs([process], timeout=seconds)
     return True

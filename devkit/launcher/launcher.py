@@ -1,4 +1,4 @@
-"""`make run`: start everything, keep it running, stop it in order."""
+"""Implement `make run`: start all processes, keep them running and shut them down in order."""
 
 import os
 import shutil
@@ -35,30 +35,31 @@ _WATCH_SECONDS = 1.0
 
 
 class Stopped(BaseException):
-    """Somebody asked the launcher to stop: Ctrl-C, SIGTERM, or a closed terminal."""
+    """The launcher received SIGINT, SIGTERM or SIGHUP."""
 
 
-def say(sentence: str) -> None:
-    """Tell whoever waits what is going on."""
-    # In one piece: two threads may speak at once.
-    sys.stdout.write(f"gatehouse: {sentence}\n")
+def say(message: str) -> None:
+    """Print a progress message."""
+    # Use a single write, because several threads may print at once.
+    sys.stdout.write(f"gatehouse: {message}\n")
     sys.stdout.flush()
 
 
 def _raise_stopped(number: int, _frame: FrameType | None) -> None:
-    # A second signal must not interrupt the stopping.
-    for each in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(each, signal.SIG_IGN)
+    # A second signal must not interrupt the shutdown.
+    for stop_signal in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(stop_signal, signal.SIG_IGN)
     raise Stopped(signal.Signals(number).name)
 
 
 def run(layout: Layout, port: int, *, demo: bool | None = None) -> None:
-    """Run the portal until somebody stops it.
+    """Run Gatehouse until it is stopped.
 
-    ``demo`` says whether to load the demo into a new database; by default into our own only.
+    ``demo`` controls whether a new database gets demo data. By default, only the embedded database
+    does.
 
     Raises:
-        CannotStart: something is in the way; the sentence says what.
+        StartupError: Gatehouse cannot start.
     """
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, _raise_stopped)
@@ -73,40 +74,40 @@ def run(layout: Layout, port: int, *, demo: bool | None = None) -> None:
 
 
 def reset(layout: Layout) -> None:
-    """Stop what runs here and remove the data, the secrets and the logs."""
+    """Stop Gatehouse and delete its data, secrets and logs."""
     stop(layout)
     postgres = embedded_postgres(layout)
     processes.end(processes.leftovers(layout, postgres))
     shutil.rmtree(postgres.data, ignore_errors=True)
     shutil.rmtree(postgres.sockets, ignore_errors=True)
     for path in layout.home.glob("*"):
-        if path.name != "install.lock":  # the package installation's
+        if path.name != "install.lock":  # used by requirements/install.py
             shutil.rmtree(path) if path.is_dir() else path.unlink()
 
 
 def _recover(layout: Layout) -> None:
-    """End what a killed run left behind."""
-    left = processes.leftovers(layout, embedded_postgres(layout))
-    if left:
-        say(f"an earlier run was killed; ending the {len(left)} processes it left behind …")
-        processes.end(left)
+    """Terminate the processes left behind by a killed run."""
+    leftovers = processes.leftovers(layout, embedded_postgres(layout))
+    if leftovers:
+        say(f"an earlier run was killed; stopping its {len(leftovers)} leftover processes …")
+        processes.end(leftovers)
 
 
 def _require_free(port: int) -> None:
     if ports.is_free(port):
         return
-    by = ports.holder(port)
-    whose = f" by {by.name()} (pid {by.pid})" if by else ""
+    process = ports.holder(port)
+    owner = f" by {process.name()} (pid {process.pid})" if process else ""
     raise CannotStart(
-        f"Port {port} is taken{whose}. Choose another:  {typed('run', port=ports.next_free(port))}"
+        f"Port {port} is in use{owner}. Choose another port:  {typed('run', port=ports.next_free(port))}"
     )
 
 
 class Launcher:
-    """One run."""
+    """Starts, monitors and stops the processes of one run."""
 
     def __init__(self, layout: Layout, port: int, *, demo: bool | None) -> None:
-        """Settle secrets, ports and addresses, and write them down for `manage.py`."""
+        """Choose secrets, ports and URLs, and save them for `manage.py`."""
         self.layout = layout
         self.installation = Installation(layout, os.environ, port)
         self.installation.write()
@@ -116,7 +117,8 @@ class Launcher:
             **self.installation.variables,
             "DJANGO_SETTINGS_MODULE": "devkit.settings",
             "PYTHONUNBUFFERED": "1",
-            # The address and the sign-ins shall stay in sight: `make run LOG_LEVEL=INFO` says more.
+            # Keep the URL and sign-in details visible. For more output, use `make run
+            # LOG_LEVEL=INFO`.
             "LOG_LEVEL": os.environ.get("LOG_LEVEL", "WARNING"),
         }
         self.services = programs.services(self.installation)
@@ -124,16 +126,16 @@ class Launcher:
         self.supervisor = Supervisor(layout, [*self.services, *self.portal])
 
     def run(self) -> None:
-        """Start, watch, and stop in order whatever happens."""
-        began = time.monotonic()
-        # Other people's servers tell a lot of themselves; their files keep that.
-        foreign = {"mlflow", "prometheus", "alertmanager"}
-        names = [program.name for program in self.portal if program.name not in foreign]
+        """Start and monitor the processes, and always shut them down in order."""
+        started_at = time.monotonic()
+        # Third-party servers are verbose, so their output goes only to their log files.
+        third_party = {"mlflow", "prometheus", "alertmanager"}
+        names = [program.name for program in self.portal if program.name not in third_party]
         follower = LogFollower(self.layout.logs, names)
         follower.start()
         try:
             self._start()
-            self._banner(time.monotonic() - began)
+            self._banner(time.monotonic() - started_at)
             self._watch()
         finally:
             say("stopping …")
@@ -143,7 +145,7 @@ class Launcher:
 
     def _start(self) -> None:
         with ThreadPoolExecutor() as pool:
-            # The slow and independent: files on one side, the database on the other.
+            # Collect static files while the database starts. Both are slow and independent.
             static = pool.submit(self._collect_static)
             self._start_services()
             self._migrate()
@@ -161,7 +163,7 @@ class Launcher:
         self._launch_monitors()
 
     def _launch_monitors(self) -> None:
-        """Let Prometheus look after the demo's services, where it is installed; nobody waits for that."""
+        """Start Prometheus for the demo in the background, if it is installed."""
         if self.installation.monitors and self.layout.demo_loaded.exists():
             monitors = DemoMonitors(
                 self.installation.monitors,
@@ -174,13 +176,15 @@ class Launcher:
             threading.Thread(target=monitors.run, daemon=True).start()
 
     def _launch(self, stage: int) -> None:
-        every = (*self.services, *self.portal)
-        self.supervisor.launch(*[program.name for program in every if program.stage == stage])
+        all_programs = (*self.services, *self.portal)
+        self.supervisor.launch(
+            *[program.name for program in all_programs if program.stage == stage]
+        )
 
     def _is_asked_for_demo_elsewhere(self) -> bool:
-        """Whether to fill a database that is not ours: only when told to, and only once."""
-        is_ours = self.installation.postgres is not None
-        return not is_ours and self.demo and not self.layout.demo_loaded.exists()
+        """Return whether to load the demo into an external database: only on request, and only once."""
+        is_embedded = self.installation.postgres is not None
+        return not is_embedded and self.demo and not self.layout.demo_loaded.exists()
 
     def _start_services(self) -> None:
         say("starting PostgreSQL, Valkey and the sandbox cluster …")
@@ -200,34 +204,34 @@ class Launcher:
 
     def _prepare_database(self, postgres: PostgresServer) -> None:
         if self.layout.demo_begun.exists():
-            say("the demo was loaded half-way only; beginning again with a new database …")
+            say("the demo was only partially loaded; recreating the database …")
             postgres.drop(DATABASE)
         if postgres.prepare(DATABASE):
             self.installation.begin_anew()
             if self.demo:
                 self.layout.demo_begun.touch()
 
-    def _once(self, stamp: Path, wanted: str, sentence: str, work: Callable[[], None]) -> None:
-        def announced() -> None:
-            say(sentence)
+    def _once(self, stamp: Path, digest: str, message: str, work: Callable[[], None]) -> None:
+        def announce_and_run() -> None:
+            say(message)
             work()
 
-        preparation.once(stamp, wanted, announced)
+        preparation.once(stamp, digest, announce_and_run)
 
     def _migrate(self) -> None:
-        # Of a database that is not ours we do not know what happened to it since.
-        which = DATABASE if self.installation.postgres else f"seen at {time.time()}"
+        # An external database may have changed since the last run, so always migrate it.
+        database_id = DATABASE if self.installation.postgres else f"seen at {time.time()}"
         self._once(
             self.layout.migrated,
-            preparation.digest_of(preparation.migrations(), which),
-            "bringing the database schema up to date …",
+            preparation.digest_of(preparation.migrations(), database_id),
+            "applying database migrations …",
             lambda: preparation.manage(
                 self.environment, "migrate", "--no-input", "--verbosity", "0", role="owner"
             ),
         )
 
     def _recover_log(self) -> None:
-        """After a restore from a backup: bring back what the audit log lost, or else open a new one."""
+        """After a database restore, reimport the lost audit events or, failing that, start a new log."""
         log_root = Path(self.environment["LOG_ROOT"])
         with psycopg.connect(self.environment["DATABASE_SEQUENCER_URL"]) as connection:
             try:
@@ -245,7 +249,7 @@ class Launcher:
         self._once(
             self.layout.static_collected,
             preparation.digest_of(preparation.static_files()),
-            "collecting the static files …",
+            "collecting static files …",
             lambda: preparation.manage(
                 self.environment, "collectstatic", "--no-input", "--clear", "--verbosity", "0"
             ),
@@ -253,28 +257,28 @@ class Launcher:
 
     def _wait_until_ready(self) -> None:
         deadline = time.monotonic() + _READY_SECONDS
-        # The portal asks its workers every few seconds only; we would wait for the next time.
+        # /readyz caches the worker check for a few seconds, so wait for a worker first.
         with Celery(broker=self.environment["REDIS_URL"]) as broker:
             while not broker.control.ping(timeout=0.5, limit=1) and time.monotonic() < deadline:
                 continue
         while True:
-            status, words = self._ask(f"http://127.0.0.1:{self.installation.port}/readyz")
+            status, body = self._ask(f"http://127.0.0.1:{self.installation.port}/readyz")
             if status == HTTPStatus.OK:
                 return
             if time.monotonic() > deadline:
                 raise CannotStart(
-                    f"The portal did not become ready within {_READY_SECONDS:.0f} s. It says: "
-                    f"{words[:500] or 'nothing'}. The logs are in {self.layout.logs}."
+                    f"Gatehouse did not become ready within {_READY_SECONDS:.0f} s. Last "
+                    f"response: {body[:500] or 'none'}. See the logs in {self.layout.logs}."
                 )
             time.sleep(0.5)
 
     @staticmethod
     def _ask(url: str) -> tuple[int, str]:
-        """Return status and text of the answer; 0 if there is none."""
+        """Return the response status and body. The status is 0 if the request fails."""
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         try:
-            with opener.open(url, timeout=10) as answer:
-                return answer.status, answer.read().decode(errors="replace")
+            with opener.open(url, timeout=10) as response:
+                return response.status, response.read().decode(errors="replace")
         except urllib.error.HTTPError as error:
             return error.code, error.read().decode(errors="replace")
         except OSError as error:
@@ -292,47 +296,55 @@ class Launcher:
         deadline = time.monotonic() + _READY_SECONDS
         while self._ask(url)[0] != HTTPStatus.OK:
             if time.monotonic() > deadline:
-                raise CannotStart(f"The sandbox cluster did not start; see {self.layout.logs}.")
+                raise CannotStart(
+                    f"The sandbox cluster did not start. See the logs in {self.layout.logs}."
+                )
             time.sleep(0.1)
 
     def _banner(self, seconds: float) -> None:
-        address = f"http://localhost:{self.installation.port}"
-        lines = ["", f"Gatehouse is ready after {seconds:.1f} s:  {address}"]
+        url = f"http://localhost:{self.installation.port}"
+        lines = ["", f"Gatehouse is ready after {seconds:.1f} s:  {url}"]
         if self.layout.demo_loaded.exists():
             lines += ["", self.layout.demo_loaded.read_text(encoding="utf-8").strip()]
             if token := preparation.demo_token(self.layout, self.environment):
                 lines += ["", f"API token of {preparation.DEMO_ACCOUNT}:  {token}"]
         if server := self.installation.mlflow:
-            lines += ["", f"MLflow starts beside it:  {server.url}"]
+            lines += ["", f"MLflow (starting in the background):  {server.url}"]
         if (monitors := self.installation.monitors) and self.layout.demo_loaded.exists():
-            lines += ["", f"Prometheus looks after the demo's services:  {monitors.url}"]
+            lines += ["", f"Prometheus (monitors the demo services):  {monitors.url}"]
         home = self.layout.home
-        shown = home.relative_to(ROOT) if home.is_relative_to(ROOT) else home
-        lines += ["", f"Data and logs are in {shown}/. Ctrl-C stops everything and keeps them.", ""]
+        display_path = home.relative_to(ROOT) if home.is_relative_to(ROOT) else home
+        lines += [
+            "",
+            f"Data and logs are in {display_path}/. Press Ctrl-C to stop. Your data is kept.",
+            "",
+        ]
         print("\n".join(lines), flush=True)
 
     def _watch(self) -> None:
-        """Report what died and was started again; bring back the supervisor itself."""
-        seen = self.supervisor.pids()
+        """Report restarted processes, and restart the supervisor if it exits."""
+        previous_pids = self.supervisor.pids()
         while True:
             time.sleep(_WATCH_SECONDS)
             if not self.supervisor.is_alive:
                 self._revive()
-                seen = {}
-            now = self.supervisor.pids()
-            for name, pid in now.items():
-                if seen.get(name, pid) != pid:
+                previous_pids = {}
+            current_pids = self.supervisor.pids()
+            for name, pid in current_pids.items():
+                if previous_pids.get(name, pid) != pid:
                     self._report(name, pid)
-            seen |= now
+            previous_pids |= current_pids
 
     def _report(self, name: str, pid: int) -> None:
         if pid:
-            say(f"{name} died and was started again.")
+            say(f"{name} exited and was restarted.")
         else:
-            say(f"{name} keeps dying and was given up; see {self.layout.logs / name}.log")
+            say(
+                f"{name} keeps failing and will not be restarted. See {self.layout.logs / name}.log"
+            )
 
     def _revive(self) -> None:
-        say("the supervisor died; starting everything again …")
+        say("the supervisor died; restarting all processes …")
         processes.end(processes.leftovers(self.layout, self.installation.postgres))
         self._start_services()
         self._launch(programs.SERVING)

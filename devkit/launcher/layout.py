@@ -1,4 +1,4 @@
-"""Where things lie on this machine: in `.gatehouse/` of a checkout, or where the package keeps them."""
+"""File locations: `.gatehouse/` in a checkout, or the user's data directory for an installed package."""
 
 import hashlib
 import os
@@ -10,36 +10,36 @@ from pathlib import Path
 from devkit.launcher.errors import CannotStart
 
 ROOT = Path(__file__).resolve().parent.parent.parent
-"""Where the code lies: the checkout, or the directory that the package was installed to."""
+"""The source root: the checkout, or the directory where the package is installed."""
 
 IS_CHECKOUT = (ROOT / "Makefile").is_file() and (ROOT / "requirements").is_dir()
 
 
 def _home() -> Path:
-    """Return where the data lies unless somebody says otherwise."""
+    """Return the default data directory."""
     if IS_CHECKOUT:
         return ROOT / ".gatehouse"
-    data = Path(os.environ.get("XDG_DATA_HOME", ""))  # freedesktop.org's base directories
+    data = Path(os.environ.get("XDG_DATA_HOME", ""))  # XDG Base Directory Specification
     return (data if data.is_absolute() else Path.home() / ".local" / "share") / "gatehouse"
 
 
 def typed(command: str, *, port: int | None = None) -> str:
-    """Return what one types to run a command of the launcher here."""
+    """Return the `make` or `gatehouse` command line to show in a message."""
     if IS_CHECKOUT:
         return f"make {command}" + (f" PORT={port}" if port else "")
     return f"gatehouse {command}" + (f" --port {port}" if port else "")
 
 
-# `sockaddr_un.sun_path` is 108 bytes on Linux, 104 on macOS, with the closing NUL.
+# `sockaddr_un.sun_path` is 108 bytes on Linux and 104 on macOS, including the trailing NUL.
 LONGEST_SOCKET_PATH = 103
 _SOCKET_NAME = "/.s.PGSQL.5432.lock"
 
 
 def private_directory(path: Path) -> Path:
-    """Create ``path`` for this user alone and return it.
+    """Create a directory that only the current user can access and return it.
 
     Raises:
-        CannotStart: it exists and belongs to somebody else.
+        StartupError: the directory belongs to another user.
     """
     path.mkdir(mode=0o700, parents=True, exist_ok=True)
     if path.is_symlink() or path.stat().st_uid != os.geteuid():
@@ -49,7 +49,7 @@ def private_directory(path: Path) -> Path:
 
 
 def socket_directory(home: Path) -> Path:
-    """Return a directory whose socket paths fit: in ``home``, or a short one named after it."""
+    """Return a socket directory in ``home``, or a temporary one if that path would be too long."""
     if len(os.fsencode(f"{home / 'run'}{_SOCKET_NAME}")) <= LONGEST_SOCKET_PATH:
         return home / "run"
     digest = hashlib.sha256(os.fsencode(home)).hexdigest()[:12]
@@ -58,146 +58,146 @@ def socket_directory(home: Path) -> Path:
 
 @dataclass(frozen=True)
 class Layout:
-    """The files of one installation in its directory ``home``."""
+    """The paths of one installation's files under ``home``."""
 
     home: Path = field(default_factory=_home)
 
     @property
     def environment(self) -> Path:
-        """The generated secrets and the addresses of the services (0600)."""
+        """The file with generated secrets and service URLs (mode 0600)."""
         return self.home / "env"
 
     @property
     def lock(self) -> Path:
-        """Held by the one launcher that runs here."""
+        """The lock file held by the running launcher."""
         return self.home / "run.lock"
 
     @property
     def static_collected(self) -> Path:
-        """Holds the digest of the static files that were collected."""
+        """The stamp file with the digest of the collected static files."""
         return self.home / "static-collected"
 
     @property
     def logs(self) -> Path:
-        """One file per process, rotated."""
+        """The log directory, with one rotated file per process."""
         return self.home / "logs"
 
     @property
     def sockets(self) -> Path:
-        """The supervisor's socket, and PostgreSQL's unless it runs as nobody."""
+        """The directory for the supervisor's socket, and PostgreSQL's unless it runs as `nobody`."""
         return socket_directory(self.home)
 
     @property
     def valkey(self) -> Path:
-        """Valkey's append-only file."""
+        """Valkey's data directory."""
         return self.home / "valkey"
 
     @property
     def supervisor(self) -> Path:
-        """What the supervisor is told to run."""
+        """The supervisord configuration file."""
         return self.home / "supervisord.conf"
 
     @property
     def clusters(self) -> Path:
-        """The credentials of clusters; the sandbox cluster's are `sandbox`."""
+        """The directory of cluster credentials. The sandbox cluster's file is named `sandbox`."""
         return self.home / "clusters"
 
     @property
     def secrets(self) -> Path:
-        """Signing secrets and tokens, one file each, that webhooks, subscriptions and triggers name."""
+        """The directory of secrets and tokens for webhooks, subscriptions and triggers, one per file."""
         return self.home / "secrets"
 
     @property
     def cluster_state(self) -> Path:
-        """What runs on the sandbox cluster."""
+        """The sandbox cluster's saved state."""
         return self.home / "cluster.json"
 
     @property
     def evidence(self) -> Path:
-        """The evidence's bytes."""
+        """The directory of evidence files."""
         return self.home / "evidence"
 
     @property
     def packs(self) -> Path:
-        """The evidence packs that were built."""
+        """The directory of built evidence packs."""
         return self.home / "packs"
 
     @property
     def pack_key(self) -> Path:
-        """The key that signs evidence packs (0600)."""
+        """The signing key for evidence packs (mode 0600)."""
         return self.home / "pack-key"
 
     @property
     def log(self) -> Path:
-        """The audit log as it is published: checkpoint and tiles."""
+        """The directory of the published audit log: checkpoint and tiles."""
         return self.home / "log"
 
     @property
     def signer_key(self) -> Path:
-        """The key that signs the audit log (0600)."""
+        """The signing key for the audit log (mode 0600)."""
         return self.home / "signer" / "key"
 
     @property
     def signer_state(self) -> Path:
-        """What the signer of the audit log remembers."""
+        """The audit log signer's state file."""
         return self.home / "signer" / "state.json"
 
     @property
     def witness(self) -> Path:
-        """The key, the memory and the policy of the witness that runs beside the portal."""
+        """The directory of the local witness's key, state and policy."""
         return self.home / "witness"
 
     @property
     def stream(self) -> Path:
-        """The files of JSON lines that the log is sent to."""
+        """The directory of JSON Lines files for audit streaming."""
         return self.home / "stream"
 
     @property
     def mlflow(self) -> Path:
-        """The MLflow server's store and files."""
+        """The directory of MLflow's database and artifacts."""
         return self.home / "mlflow"
 
     @property
     def mlflow_secrets(self) -> Path:
-        """The secrets that model registries name."""
+        """The directory of model registry secrets."""
         return self.home / "mlflow-secrets"
 
     @property
     def monitors(self) -> Path:
-        """What Prometheus and Alertmanager keep."""
+        """The data directory for Prometheus and Alertmanager."""
         return self.home / "monitors"
 
     @property
     def demo_models(self) -> Path:
-        """Exists once the demo's models are trained."""
+        """A marker file that exists after the demo models are trained."""
         return self.mlflow / "demo-trained"
 
     @property
     def demo_begun(self) -> Path:
-        """Exists while a new database waits for its demo, or holds half of it."""
+        """A marker file that exists while the demo is pending or partially loaded."""
         return self.home / "demo-begun"
 
     @property
     def demo_loaded(self) -> Path:
-        """Exists once the demo is complete; holds what it said about its sign-ins."""
+        """A marker file that exists after the demo is loaded. It contains the sign-in instructions."""
         return self.home / "demo-loaded"
 
     @property
     def demo_token(self) -> Path:
-        """The demo's API token, kept to be shown again at the next start (0600)."""
+        """The demo API token, saved so that it can be shown at every start (mode 0600)."""
         return self.home / "demo-token"
 
     @property
     def migrated(self) -> Path:
-        """Holds the digest of the migrations that the database has seen."""
+        """The stamp file with the digest of the applied migrations."""
         return self.home / "migrated"
 
     def forget(self) -> None:
-        """Forget what was true of a database that is no more."""
+        """Delete the files that belonged to the previous database."""
         stamps = (self.migrated, self.demo_begun, self.demo_loaded, self.demo_token)
         for path in (*stamps, self.cluster_state):
             path.unlink(missing_ok=True)
-        # A key never signs two logs: the next one gets another.
+        # A key must never sign two logs, so the next log gets a new key.
         for path in (
             self.evidence,
             self.packs,
@@ -213,7 +213,7 @@ class Layout:
         """Create the directories.
 
         Raises:
-            CannotStart: one exists and belongs to somebody else.
+            StartupError: a directory belongs to another user.
         """
         for path in (
             self.home, self.logs, self.valkey, self.sockets, self.clusters, self.secrets,

@@ -1,4 +1,4 @@
-"""Showing the processes' log files as one stream, each line with its process's name before it."""
+"""Merge the process log files into one stream, with each line prefixed by its process name."""
 
 import sys
 import threading
@@ -10,10 +10,10 @@ _POLL_SECONDS = 0.25
 
 
 class LogFollower(threading.Thread):
-    """Print what is appended to ``<directory>/<name>.log`` from now on, until `stop()`."""
+    """Print new lines from each ``<directory>/<name>.log`` until `stop()` is called."""
 
     def __init__(self, directory: Path, names: list[str], out: TextIO = sys.stdout) -> None:
-        """Follow the logs of the processes called ``names``."""
+        """Follow the logs of the named processes, starting at the current end of each file."""
         super().__init__(name="log-follower", daemon=True)
         self._out = out
         self._width = max(map(len, names))
@@ -27,13 +27,13 @@ class LogFollower(threading.Thread):
         return path.stat().st_size if path.is_file() else 0
 
     def run(self) -> None:
-        """Follow."""
+        """Poll the files until stopped."""
         while not self._stopping.wait(_POLL_SECONDS):
             self._show_new_lines()
         self._show_new_lines()
 
     def stop(self) -> None:
-        """Print what is left and end."""
+        """Print the remaining lines and stop the thread."""
         self._stopping.set()
         self.join(timeout=5)
 
@@ -46,7 +46,7 @@ class LogFollower(threading.Thread):
         path = self._files[name]
         size = self._size(path)
         if size < self._seen[name]:
-            self._seen[name] = 0  # the supervisor began a new file
+            self._seen[name] = 0  # the supervisor rotated the file
         if size == self._seen[name]:
             return []
         with path.open("rb") as log:

@@ -1,7 +1,7 @@
-"""Prometheus and Alertmanager beside `make run`, where they are installed, and in the tests.
+"""Run Prometheus and Alertmanager, if installed, for `make run` and for tests.
 
-Debian has them as `prometheus` and `prometheus-alertmanager`; the system services that these packages
-bring are not needed. https://prometheus.io/docs/prometheus/latest/configuration/configuration/
+The Debian packages are `prometheus` and `prometheus-alertmanager`. Their system services are not
+needed. See https://prometheus.io/docs/prometheus/latest/configuration/configuration/
 """
 
 import json
@@ -14,16 +14,16 @@ from typing import Any, Final
 from devkit.launcher.layout import ROOT, private_directory
 
 RULES: Final = ROOT / "docker" / "prometheus" / "gatehouse.rules.yml"
-"""What an installation's own Prometheus should look after, too."""
+"""The alerting rules recommended for every installation."""
 DEMO_RULES: Final = ROOT / "devkit" / "demo" / "services.rules.yml"
 SOURCE: Final = "alertmanager"
-"""How the demo calls the one that sends alerts."""
+"""The name of the demo's alert source."""
 _ALERTMANAGERS: Final = ("prometheus-alertmanager", "alertmanager")
-"""Debian's name, and its own."""
+"""The executable's name in Debian and upstream."""
 
 
 def installed() -> tuple[str, str] | None:
-    """Return where Prometheus and Alertmanager are; None unless both are there."""
+    """Return the paths of Prometheus and Alertmanager, or None if either is missing."""
     prometheus = shutil.which("prometheus")
     alertmanager = next(filter(None, map(shutil.which, _ALERTMANAGERS)), None)
     return (prometheus, alertmanager) if prometheus and alertmanager else None
@@ -31,7 +31,7 @@ def installed() -> tuple[str, str] | None:
 
 @dataclass(frozen=True)
 class Monitors:
-    """Both servers on loopback, with their files in ``home``."""
+    """Prometheus and Alertmanager, listening on loopback and storing their files in ``home``."""
 
     prometheus: str
     alertmanager: str
@@ -40,40 +40,40 @@ class Monitors:
     alertmanager_port: int
     rules: Sequence[Path] = (RULES, DEMO_RULES)
     every: str = "5s"
-    """How often Prometheus looks."""
+    """The scrape and rule evaluation interval."""
 
     @property
     def url(self) -> str:
-        """Where one asks Prometheus."""
+        """The Prometheus URL."""
         return f"http://127.0.0.1:{self.prometheus_port}"
 
     @property
     def alertmanager_url(self) -> str:
-        """Where alerts are sent."""
+        """The Alertmanager URL."""
         return f"http://127.0.0.1:{self.alertmanager_port}"
 
     @property
     def token(self) -> Path:
-        """The token with which Alertmanager posts signals (0600)."""
+        """The file with the token that Alertmanager uses to post alerts (mode 0600)."""
         return self.home / "token"
 
-    def configure(self, scraped: Mapping[str, str], portal: str) -> None:
-        """Write both configurations (JSON is YAML): what is scraped by job, and who is told."""
+    def configure(self, targets: Mapping[str, str], gatehouse_url: str) -> None:
+        """Write both configuration files. ``targets`` maps job names to the URLs to scrape."""
         private_directory(self.home)
-        jobs = [_job(name, address) for name, address in scraped.items()]
+        jobs = [_job(name, url) for name, url in targets.items()]
         alertmanagers = [{"static_configs": [{"targets": [f"127.0.0.1:{self.alertmanager_port}"]}]}]
         self._write(
             "prometheus.yml",
             {
                 "global": {"scrape_interval": self.every, "evaluation_interval": self.every},
-                # An installed portal comes without the files beside it.
+                # An installed package does not include every rule file.
                 "rule_files": [str(path) for path in self.rules if path.is_file()],
                 "scrape_configs": jobs,
                 "alerting": {"alertmanagers": alertmanagers},
             },
         )
         webhook = {
-            "url": f"{portal}/api/v1/signals/{SOURCE}/",
+            "url": f"{gatehouse_url}/api/v1/signals/{SOURCE}/",
             "http_config": {"authorization": {"credentials_file": str(self.token)}},
         }
         route = {"receiver": "gatehouse", "group_wait": "1s", "group_interval": "5s"}
@@ -84,7 +84,7 @@ class Monitors:
         (self.home / name).write_text(json.dumps(document, indent=1), encoding="utf-8")
 
     def prometheus_command(self) -> list[str]:
-        """Return the command that serves Prometheus."""
+        """Return the command line that starts Prometheus."""
         return [
             self.prometheus,
             f"--config.file={self.home / 'prometheus.yml'}",
@@ -95,7 +95,7 @@ class Monitors:
         ]
 
     def alertmanager_command(self) -> list[str]:
-        """Return the command that serves Alertmanager, alone."""
+        """Return the command line that starts Alertmanager without clustering."""
         return [
             self.alertmanager,
             f"--config.file={self.home / 'alertmanager.yml'}",
@@ -106,8 +106,8 @@ class Monitors:
         ]
 
 
-def _job(name: str, address: str) -> dict[str, Any]:
-    host, slash, path = address.removeprefix("http://").partition("/")
+def _job(name: str, url: str) -> dict[str, Any]:
+    host, slash, path = url.removeprefix("http://").partition("/")
     return {
         "job_name": name,
         "metrics_path": f"{slash}{path}" if path else "/metrics",

@@ -1,4 +1,4 @@
-"""Loopback ports: which is free, and who holds one that is not."""
+"""Find free loopback ports, and the process that uses a port."""
 
 import socket
 
@@ -6,33 +6,34 @@ import psutil
 
 
 def is_free(port: int, host: str = "127.0.0.1") -> bool:
-    """Say whether ``port`` can be listened on now."""
-    with socket.socket(socket.AF_INET, socket.SOCK_STREAM) as trial:
-        trial.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    """Return whether ``port`` is available for listening."""
+    with socket.socket(socket.AF_INET, socket.SOCK_STREAM) as probe:
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
-            trial.bind((host, port))
+            probe.bind((host, port))
         except OSError:
             return False
     return True
 
 
 def free_port() -> int:
-    """Return a loopback port that nobody listens on."""
-    with socket.socket(socket.AF_INET, socket.SOCK_STREAM) as trial:
-        trial.bind(("127.0.0.1", 0))
-        port: int = trial.getsockname()[1]
+    """Return an unused loopback port."""
+    with socket.socket(socket.AF_INET, socket.SOCK_STREAM) as probe:
+        probe.bind(("127.0.0.1", 0))
+        port: int = probe.getsockname()[1]
         return port
 
 
 def next_free(port: int) -> int:
-    """Return the first free port after ``port``, or any free one."""
+    """Return the first free port shortly after ``port``, or else any free port."""
     return next(
-        (near for near in range(port + 1, min(port + 50, 65536)) if is_free(near)), free_port()
+        (candidate for candidate in range(port + 1, min(port + 50, 65536)) if is_free(candidate)),
+        free_port(),
     )
 
 
 def holder(port: int) -> psutil.Process | None:
-    """Return the process that listens on ``port``, if this user may see it."""
+    """Return the process that listens on ``port``, if it is visible to the current user."""
     try:
         for connection in psutil.net_connections("tcp"):
             if connection.status == psutil.CONN_LISTEN and connection.laddr[1:2] == (port,):

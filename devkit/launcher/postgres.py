@@ -1,4 +1,4 @@
-"""One PostgreSQL server: its data, its command line, its traps."""
+"""Initialize, start and check the embedded PostgreSQL server."""
 
 import shutil
 import subprocess
@@ -22,7 +22,7 @@ SUPERUSER = "postgres"
 ROLES_SQL = Path(__file__).resolve().parent.parent.parent / "audit" / "sql" / "roles.sql"
 
 _STATUS_LINE = 7
-"""Counted from zero; LOCK_FILE_LINE_PM_STATUS in PostgreSQL's miscadmin.h."""
+"""Zero-based index of LOCK_FILE_LINE_PM_STATUS (see PostgreSQL's miscadmin.h)."""
 
 _ALWAYS = {
     "listen_addresses": "",
@@ -36,7 +36,7 @@ _ALWAYS = {
     # The page-cost default is for rotating disks.
     "random_page_cost": "1.1",
 }
-# A test's database may be lost with the machine; it is worth a tenth of the time.
+# Test databases need not survive a crash, and these settings make them much faster.
 _FORGETFUL = {
     "fsync": "off",
     "full_page_writes": "off",
@@ -48,95 +48,98 @@ _FORGETFUL = {
 
 @dataclass(frozen=True)
 class PostgresServer:
-    """A server whose data lies at ``data`` and whose socket at ``sockets``."""
+    """A PostgreSQL server with a data directory and a socket directory."""
 
     data: Path
     sockets: Path
     durable: bool = True
-    """False for tests: commits are not forced to the disk."""
+    """False in tests, where commits are not flushed to disk."""
     identity: Identity = field(default_factory=postgres_identity)
 
     def initialise(self) -> bool:
-        """Create the data directory unless it exists; say whether it was created.
+        """Create the data directory if needed and return whether it was created.
 
         Raises:
-            CannotStart: initdb refused, or the data is another major version's.
+            StartupError: initdb failed, or the data is from another major version.
         """
         if (self.data / "PG_VERSION").is_file():
             self._refuse_other_version()
             return False
-        # Built aside and renamed: an initdb that was killed half-way leaves nothing to trip over.
-        unfinished = self.data.with_name(f"{self.data.name}.unfinished")
-        shutil.rmtree(unfinished, ignore_errors=True)
+        # Initialize a temporary directory and rename it, so a killed initdb leaves no partial data.
+        temporary = self.data.with_name(f"{self.data.name}.unfinished")
+        shutil.rmtree(temporary, ignore_errors=True)
         for directory in (self.data.parent, self.sockets):
             self.identity.create(directory)
-        command = [*self.identity.command("initdb"), "-D", str(unfinished)]
+        command = [*self.identity.command("initdb"), "-D", str(temporary)]
         command += ["-U", SUPERUSER, "-E", "UTF8", "--locale=C.UTF-8", "--auth=trust"]
         command += [] if self.durable else ["--no-sync"]
-        done = subprocess.run(command, capture_output=True, text=True, check=False)
-        if done.returncode:
-            raise CannotStart(f"PostgreSQL could not create its data: {done.stderr.strip()}")
-        unfinished.rename(self.data)
+        result = subprocess.run(command, capture_output=True, text=True, check=False)
+        if result.returncode:
+            raise CannotStart(
+                f"PostgreSQL could not create its data directory: {result.stderr.strip()}"
+            )
+        temporary.rename(self.data)
         return True
 
     def _refuse_other_version(self) -> None:
-        made_by = (self.data / "PG_VERSION").read_text().strip()
-        done = subprocess.run(
+        data_version = (self.data / "PG_VERSION").read_text().strip()
+        result = subprocess.run(
             [str(postgres_binary("postgres")), "--version"],
             capture_output=True, text=True, check=True,
         )  # fmt: skip
-        have = done.stdout.split()[-1].split(".")[0]
-        if made_by != have:
+        server_version = result.stdout.split()[-1].split(".")[0]
+        if data_version != server_version:
             raise CannotStart(
-                f"The data in {self.data} was made by PostgreSQL {made_by}, and this is {have}. "
-                f"Dump it with the older version, or give it up:  {typed('reset')}"
+                f"The data in {self.data} was created by PostgreSQL {data_version}, but version "
+                f"{server_version} is installed. Dump it with the older version, or delete it:  "
+                f"{typed('reset')}"
             )
 
     def command(self) -> list[str]:
-        """Return the command line of the server."""
+        """Return the command line that starts the server."""
         settings = _ALWAYS | ({} if self.durable else _FORGETFUL)
-        words = [*self.identity.command("postgres"), "-D", str(self.data)]
-        words += ["-k", str(self.sockets)]
+        arguments = [*self.identity.command("postgres"), "-D", str(self.data)]
+        arguments += ["-k", str(self.sockets)]
         for name, value in settings.items():
-            words += ["-c", f"{name}={value}"]
-        return words
+            arguments += ["-c", f"{name}={value}"]
+        return arguments
 
     def running_pid(self) -> int | None:
-        """Return the pid of the living postmaster of this data directory, if there is one.
+        """Return the PID of this data directory's running postmaster, or None.
 
-        A zombie is not living: where pid 1 does not reap, a killed postmaster stays in the process
-        table, and PostgreSQL itself would take it for a running server. Nor is an unrelated process
-        that was given the same number since.
+        Zombies are ignored: if PID 1 does not reap children, a killed postmaster stays in the
+        process table, and PostgreSQL would mistake it for a running server. Unrelated processes
+        that reuse the PID are also ignored.
         """
         try:
             pid = int((self.data / "postmaster.pid").read_text().split("\n", 1)[0])
             process = psutil.Process(pid)
-            is_ours = str(self.data) in process.cmdline()
+            uses_data_directory = str(self.data) in process.cmdline()
         except (OSError, ValueError, psutil.Error):
             return None
-        return pid if is_ours and process.status() != psutil.STATUS_ZOMBIE else None
+        return pid if uses_data_directory and process.status() != psutil.STATUS_ZOMBIE else None
 
     def clear_stale_lock(self) -> None:
-        """Remove the lock files of a server that is no more; PostgreSQL would refuse to start."""
+        """Remove the lock files of a dead server, which would prevent PostgreSQL from starting."""
         if self.running_pid() is None:
             (self.data / "postmaster.pid").unlink(missing_ok=True)
             (self.sockets / ".s.PGSQL.5432.lock").unlink(missing_ok=True)
 
     def url(self, user: str, database: str) -> str:
-        """Return the address of ``database`` as ``user``, for libpq and Django alike."""
+        """Return a connection URL that works for both libpq and Django."""
         return f"postgresql://{user}@{quote(str(self.sockets), safe='')}/{database}"
 
     @contextmanager
     def superuser(self, database: str = "postgres") -> Iterator[psycopg.Connection]:
-        """Yield a connection of the superuser that commits each statement."""
+        """Yield a superuser connection in autocommit mode."""
         with psycopg.connect(self.url(SUPERUSER, database), autocommit=True) as connection:
             yield connection
 
     def wait_until_ready(self, seconds: float = 60) -> None:
-        """Return as soon as the server takes connections (recovery after a crash included).
+        """Wait until the server accepts connections, including any crash recovery.
 
         Raises:
-            CannotStart: it did not within ``seconds``.
+            StartupError: the server was not ready within ``seconds``.
         """
         deadline = time.monotonic() + seconds
         while not self._is_ready():
@@ -145,28 +148,28 @@ class PostgresServer:
             time.sleep(0.02)
 
     def _is_ready(self) -> bool:
-        """Say what the server wrote last into its pid file, as `pg_ctl` reads it."""
+        """Return whether the PID file reports the status "ready", as `pg_ctl` checks it."""
         if self.running_pid() is None:
             return False
         lines = (self.data / "postmaster.pid").read_text().splitlines()
         return len(lines) > _STATUS_LINE and lines[_STATUS_LINE].strip() == "ready"
 
     def drop(self, database: str) -> None:
-        """Drop ``database`` with everything in it, whoever is connected."""
+        """Drop ``database``, terminating any open connections."""
         with self.superuser() as connection:
-            statement = sql.SQL("DROP DATABASE IF EXISTS {} WITH (FORCE)")
-            connection.execute(statement.format(sql.Identifier(database)))
+            query = sql.SQL("DROP DATABASE IF EXISTS {} WITH (FORCE)")
+            connection.execute(query.format(sql.Identifier(database)))
 
     def prepare(self, database: str) -> bool:
-        """Make sure that the roles and ``database`` exist; say whether the database is new."""
+        """Create the roles and ``database`` if needed. Return whether the database is new."""
         with self.superuser() as connection:
-            seen = connection.execute("SELECT 1 FROM pg_database WHERE datname = %s", [database])
-            is_new = seen.fetchone() is None
+            cursor = connection.execute("SELECT 1 FROM pg_database WHERE datname = %s", [database])
+            is_new = cursor.fetchone() is None
             if is_new:
-                statement = sql.SQL("CREATE DATABASE {}").format(sql.Identifier(database))
-                connection.execute(statement)
+                query = sql.SQL("CREATE DATABASE {}").format(sql.Identifier(database))
+                connection.execute(query)
         with self.superuser(database) as connection:
-            # Without parameters psycopg sends the file as it is, many statements at once.
+            # Without parameters, psycopg can send several statements in one query.
             connection.execute(ROLES_SQL.read_bytes())
             connection.execute(
                 sql.SQL("ALTER DATABASE {} OWNER TO gatehouse_owner").format(

@@ -1,6 +1,6 @@
-"""What is done before the portal's processes start (schema, static files) and after (the demo).
+"""Startup steps: apply migrations, collect static files and load the demo.
 
-Each step leaves a digest of what it was done for, so that a warm start does nothing twice.
+Each step saves a digest of its inputs, so a later start skips the steps whose inputs are unchanged.
 """
 
 import hashlib
@@ -15,28 +15,28 @@ from devkit.launcher.layout import ROOT, Layout
 MANAGE = [sys.executable, "-m", "portal.manage"]
 DEMO_ACCOUNT = "ci-payments"
 _WITHOUT_WAITING = {"CARRY_OUT_STEADY_SECONDS": "0", "CARRY_OUT_PATIENCE_SECONDS": "2"}
-"""The demo's deployments are weeks old when somebody sees them: whether their pods stay ready is known."""
+"""The demo's deployments are backdated, so there is no need to wait for their pods to stabilize."""
 _PACKAGES = (
     "assurance", "audit", "catalog", "deployments", "integrations", "models_registry", "portal", "releases",
     "devkit",
 )  # fmt: skip
 
 
-def digest_of(paths: Iterable[Path], *more: str) -> str:
-    """Return a digest of the names, sizes and times of ``paths``, and of the words ``more``."""
-    digest = hashlib.sha256("\n".join(more).encode())
+def digest_of(paths: Iterable[Path], *extra: str) -> str:
+    """Return a digest of the names, sizes and modification times of ``paths``, plus ``extra``."""
+    digest = hashlib.sha256("\n".join(extra).encode())
     for path in sorted(paths):
-        about = path.stat()
-        digest.update(f"{path} {about.st_size} {about.st_mtime_ns}\n".encode())
+        stat = path.stat()
+        digest.update(f"{path} {stat.st_size} {stat.st_mtime_ns}\n".encode())
     return digest.hexdigest()
 
 
-def once(stamp: Path, wanted: str, work: Callable[[], None]) -> bool:
-    """Do ``work`` unless ``stamp`` says that it was done for ``wanted``; say whether it was."""
-    if stamp.is_file() and stamp.read_text() == wanted:
+def once(stamp: Path, digest: str, work: Callable[[], None]) -> bool:
+    """Run ``work`` unless ``stamp`` already contains ``digest``. Return whether it ran."""
+    if stamp.is_file() and stamp.read_text() == digest:
         return False
     work()
-    stamp.write_text(wanted)
+    stamp.write_text(digest)
     return True
 
 
@@ -44,10 +44,10 @@ def migrations() -> list[Path]:
     """Return every file that can change the schema."""
     sources = _locks()
     for package in _PACKAGES:
-        # Apps lie in apps: each of `integrations` has tables of its own.
+        # Search recursively, because `integrations` contains nested apps with their own tables.
         sources += (ROOT / package).rglob("migrations/*.py")
         sources += (ROOT / package).glob("sql/*.sql")
-        # `migrate` also makes the permissions that the models declare.
+        # `migrate` also creates the permissions that models declare.
         sources += (ROOT / package).glob("models/**/*.py")
         sources += (ROOT / package).rglob("models.py")
         sources += (ROOT / package).glob("permissions.py")
@@ -55,24 +55,24 @@ def migrations() -> list[Path]:
 
 
 def static_files() -> list[Path]:
-    """Return every file that ends up under /static/."""
+    """Return every file that is served under /static/."""
     installed = ROOT / "portal" / "static"
     files = (installed if installed.is_dir() else ROOT / "static").rglob("*")
     return _locks() + [path for path in files if path.is_file()]
 
 
 def _locks() -> list[Path]:
-    """Return what names the packages besides; an installed portal has none."""
+    """Return the dependency lock file. An installed package has none."""
     return list(ROOT.glob("requirements/devkit.lock"))
 
 
 def manage(environment: Mapping[str, str], *arguments: str, role: str = "app") -> None:
-    """Run a management command; what it writes is shown when it fails.
+    """Run a management command. Its output is shown only if it fails.
 
     Raises:
-        CannotStart: it failed.
+        StartupError: the command failed.
     """
-    done = subprocess.run(
+    result = subprocess.run(
         [*MANAGE, *arguments],
         env={**environment, "GATEHOUSE_DB_ROLE": role},
         cwd=ROOT,
@@ -81,26 +81,26 @@ def manage(environment: Mapping[str, str], *arguments: str, role: str = "app") -
         text=True,
         check=False,
     )
-    if done.returncode:
+    if result.returncode:
         raise CannotStart(
-            f"`manage.py {' '.join(arguments)}` failed:\n{done.stdout[-2000:]}{done.stderr[-4000:]}"
+            f"`manage.py {' '.join(arguments)}` failed:\n{result.stdout[-2000:]}{result.stderr[-4000:]}"
         )
 
 
 def has_command(name: str) -> bool:
-    """Say whether the portal has the management command ``name``."""
+    """Return whether the management command ``name`` exists."""
     return any(
         (ROOT / package / "management/commands" / f"{name}.py").is_file() for package in _PACKAGES
     )
 
 
 def load_demo(layout: Layout, environment: Mapping[str, str]) -> None:
-    """Load the demo. Its progress goes to the terminal; what it prints at the end is kept.
+    """Load the demo, showing its progress and saving its sign-in instructions.
 
     Raises:
-        CannotStart: it failed; the next start tries again.
+        StartupError: loading failed. The next start tries again.
     """
-    done = subprocess.run(
+    result = subprocess.run(
         [*MANAGE, "load_demo"],
         env={**_WITHOUT_WAITING, **environment},
         cwd=ROOT,
@@ -109,17 +109,17 @@ def load_demo(layout: Layout, environment: Mapping[str, str]) -> None:
         text=True,
         check=False,
     )
-    if done.returncode:
-        raise CannotStart("The demo could not be loaded (its words are above).")
-    layout.demo_loaded.write_text(done.stdout, encoding="utf-8")
+    if result.returncode:
+        raise CannotStart("The demo could not be loaded. See the error above.")
+    layout.demo_loaded.write_text(result.stdout, encoding="utf-8")
 
 
 def demo_token(layout: Layout, environment: Mapping[str, str]) -> str | None:
-    """Return the demo's API token: issued once, then kept in a file of this user (0600)."""
+    """Return the demo API token, which is issued once and saved to a file (mode 0600)."""
     path = layout.demo_token
     if path.is_file():
         return path.read_text(encoding="utf-8").strip()
-    done = subprocess.run(
+    result = subprocess.run(
         [*MANAGE, "issue_token", DEMO_ACCOUNT],
         env=dict(environment),
         cwd=ROOT,
@@ -129,10 +129,10 @@ def demo_token(layout: Layout, environment: Mapping[str, str]) -> str | None:
         text=True,
         check=False,
     )
-    words = done.stdout.split()
-    if done.returncode or not words:
+    output = result.stdout.split()
+    if result.returncode or not output:
         return None
     path.touch(mode=0o600)
-    path.write_text(words[-1], encoding="utf-8")
+    path.write_text(output[-1], encoding="utf-8")
 
-    return words[-1]
+    return output[-1]

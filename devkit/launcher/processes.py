@@ -1,4 +1,4 @@
-"""What an earlier run left behind when it was killed, and ending it."""
+"""Find and terminate the processes left behind by a killed run."""
 
 import contextlib
 import os
@@ -11,7 +11,7 @@ from devkit.launcher.layout import Layout
 from devkit.launcher.postgres import PostgresServer
 
 MARK = "GATEHOUSE_SUPERVISED"
-"""Every supervised process has the home of its installation under this name in its environment."""
+"""Environment variable that marks each supervised process with its installation's home directory."""
 
 _PATIENCE_SECONDS = 15.0
 
@@ -24,13 +24,15 @@ def _is_marked(process: psutil.Process, home: str) -> bool:
 
 
 def leftovers(layout: Layout, postgres: PostgresServer | None) -> list[psutil.Process]:
-    """Return the living processes of an earlier run of this installation."""
-    found = [process for process in psutil.process_iter() if _is_marked(process, str(layout.home))]
-    # PostgreSQL writes its title over its environment, so that it is known by its pid file.
+    """Return the running processes from an earlier run of this installation."""
+    matches = [
+        process for process in psutil.process_iter() if _is_marked(process, str(layout.home))
+    ]
+    # PostgreSQL overwrites its environment with its process title, so use its PID file.
     pid = postgres.running_pid() if postgres else None
-    if pid is not None and pid not in {process.pid for process in found}:
-        found.append(psutil.Process(pid))
-    return [process for process in found if _is_alive(process)]
+    if pid is not None and pid not in {process.pid for process in matches}:
+        matches.append(psutil.Process(pid))
+    return [process for process in matches if _is_alive(process)]
 
 
 def _is_alive(process: psutil.Process) -> bool:
@@ -47,7 +49,7 @@ def _send(processes: Iterable[psutil.Process], number: signal.Signals) -> None:
 
 
 def _wait(processes: list[psutil.Process], seconds: float) -> list[psutil.Process]:
-    """Wait for ``processes`` and return those that still live (a zombie does not)."""
+    """Wait for ``processes`` to exit and return those still running, ignoring zombies."""
     _, alive = psutil.wait_procs(processes, timeout=0.1)
     waited = 0.1
     while (alive := [process for process in alive if _is_alive(process)]) and waited < seconds:
@@ -59,7 +61,7 @@ def _wait(processes: list[psutil.Process], seconds: float) -> list[psutil.Proces
 def _supervisor_first(processes: list[psutil.Process]) -> list[psutil.Process]:
     def is_supervisor(process: psutil.Process) -> bool:
         try:
-            return any("supervisord" in word for word in process.cmdline())
+            return any("supervisord" in argument for argument in process.cmdline())
         except psutil.Error:
             return False
 
@@ -67,12 +69,12 @@ def _supervisor_first(processes: list[psutil.Process]) -> list[psutil.Process]:
 
 
 def end(processes: list[psutil.Process]) -> None:
-    """End ``processes``: the supervisor first, for it would start the others again."""
+    """Terminate ``processes``, starting with the supervisor so that it cannot restart the others."""
     supervisors = _supervisor_first(processes)
     _send(supervisors, signal.SIGTERM)
     _send(_wait(supervisors, _PATIENCE_SECONDS), signal.SIGKILL)
     others = [process for process in processes if _is_alive(process)]
-    # SIGTERM lets PostgreSQL wait for its clients, and these are being ended too.
+    # On SIGTERM, PostgreSQL waits for its clients, which are also being terminated.
     _send(others, signal.SIGTERM)
     _send(_wait(others, _PATIENCE_SECONDS), signal.SIGKILL)
     _wait(others, _PATIENCE_SECONDS)

@@ -1,4 +1,4 @@
-"""Becoming the PostgreSQL server of this installation, unless one runs on the same data."""
+"""Exec the embedded PostgreSQL server, unless another server is using its data directory."""
 
 import fcntl
 import os
@@ -13,13 +13,13 @@ _PATIENCE_SECONDS = 20.0
 
 
 def _lock_data(layout: Layout) -> None:
-    """Take a lock that every process of the server will hold, until the last one has ended.
+    """Acquire a lock that all server processes inherit and hold until the last one exits.
 
-    PostgreSQL's own check (is the pid of postmaster.pid alive?) does not see into another user
-    namespace; two servers on the same files would destroy them.
+    PostgreSQL's own check of postmaster.pid cannot see into another user namespace, and two servers
+    on the same files would corrupt them.
 
     Raises:
-        CannotStart: a server still runs.
+        StartupError: another server is still running.
     """
     handle = os.open(layout.home / "postgres.lock", os.O_RDWR | os.O_CREAT, 0o600)
     os.set_inheritable(handle, True)  # noqa: FBT003 -- positional only
@@ -29,20 +29,22 @@ def _lock_data(layout: Layout) -> None:
             fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError as error:
             if time.monotonic() > deadline:
-                raise CannotStart("Another PostgreSQL still runs on this data.") from error
+                raise CannotStart(
+                    "Another PostgreSQL server is still using this data directory."
+                ) from error
             time.sleep(0.1)
         else:
             return
 
 
 def serve_postgres(layout: Layout) -> NoReturn:
-    """Replace this process by the server.
+    """Replace this process with the server.
 
     Raises:
-        CannotStart: another server runs on the same data and does not end.
+        StartupError: another server is using the same data directory and does not exit.
     """
     server = embedded_postgres(layout)
     _lock_data(layout)
     server.clear_stale_lock()
     command = server.command()
-    os.execvp(command[0], command)  # noqa: S606 -- no shell is wanted
+    os.execvp(command[0], command)  # noqa: S606 -- no shell is needed

@@ -1,4 +1,4 @@
-"""The key with which `make run` signs its audit log: made once, under the log's name."""
+"""The audit log signing key for `make run`. It is generated once and named after the log."""
 
 from pathlib import Path
 
@@ -8,22 +8,22 @@ from devkit.launcher.errors import CannotStart
 from devkit.launcher.layout import typed
 
 
-def log_name(path: Path, wanted: str) -> str:
-    """Return the name of the log that the key at ``path`` signs; a new key signs ``wanted``.
+def log_name(path: Path, default_origin: str) -> str:
+    """Return the log origin of the key at ``path``. A missing key is created for ``default_origin``.
 
     Raises:
-        CannotStart: the file holds no key.
+        StartupError: the file does not contain a valid key.
     """
     if not path.exists():
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        unfinished = path.with_name(f"{path.name}.unfinished")
-        unfinished.touch(mode=0o600)
-        unfinished.write_text(f"{SigningKey.generate(wanted).written}\n", encoding="utf-8")
-        unfinished.rename(path)
+        temporary = path.with_name(f"{path.name}.unfinished")
+        temporary.touch(mode=0o600)
+        temporary.write_text(f"{SigningKey.generate(default_origin).written}\n", encoding="utf-8")
+        temporary.rename(path)
     try:
         return SigningKey.of(path.read_text(encoding="utf-8").split()[0]).name
     except (Malformed, IndexError, UnicodeDecodeError) as error:
         raise CannotStart(
-            f"{path} holds no key for signing the audit log. Put it back from a copy; to begin again "
-            f"without the present data:  {typed('reset')}"
+            f"{path} does not contain a valid audit log signing key. Restore it from a backup, or "
+            f"delete all data and start over:  {typed('reset')}"
         ) from error

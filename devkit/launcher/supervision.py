@@ -1,4 +1,4 @@
-"""The processes of `make run`, kept alive by supervisord (docs/adr/0002)."""
+"""Supervise the processes of `make run` with supervisord (see ADR 0002)."""
 
 import contextlib
 import os
@@ -21,25 +21,25 @@ from devkit.launcher.processes import MARK
 
 _START_SECONDS = 20.0
 STATE_STARTING, STATE_RUNNING, STATE_STOPPING, STATE_FATAL = 10, 20, 40, 200
-"""Process states of supervisord's interface."""
+"""Process state codes in the supervisord API."""
 _ALIVE = {STATE_STARTING, STATE_RUNNING, STATE_STOPPING}
 
 
 @dataclass(frozen=True)
 class Program:
-    """One process to keep alive."""
+    """A supervised process."""
 
     name: str
     command: list[str]
     stage: int
-    """What is of a later stage is started later and stopped earlier."""
+    """Programs in later stages start later and stop earlier."""
     stop_signal: str = "TERM"
     stop_seconds: int = 10
-    """How long it may take to stop before it is killed with its whole group."""
+    """Shutdown timeout, after which the whole process group is killed."""
     environment: Mapping[str, str] = field(default_factory=dict)
 
     def section(self, logs: Path) -> str:
-        """Return its part of the configuration. Nothing starts before it is asked for."""
+        """Return the program's configuration section, with autostart disabled."""
         environment = ",".join(f'{name}="{value}"' for name, value in self.environment.items())
         lines = [
             f"[program:{self.name}]",
@@ -64,10 +64,10 @@ class Program:
 
 
 class Supervisor:
-    """supervisord in a process of its own."""
+    """Controls a supervisord child process."""
 
     def __init__(self, layout: Layout, programs: list[Program]) -> None:
-        """Write the configuration of ``programs``."""
+        """Write the supervisord configuration for ``programs``."""
         self.layout = layout
         self.programs = programs
         self._socket = layout.sockets / "supervisor.sock"
@@ -87,7 +87,7 @@ class Supervisor:
             "umask=077",
         ]
         if os.geteuid() == 0:
-            lines.append("user=root")  # or it warns about not being told
+            lines.append("user=root")  # otherwise supervisord logs a warning
         lines += [
             "[unix_http_server]",
             f"file={self._socket}",
@@ -100,10 +100,10 @@ class Supervisor:
         return "\n".join([head, *sections])
 
     def start(self, environment: Mapping[str, str]) -> None:
-        """Start supervisord; its children inherit ``environment``.
+        """Start supervisord. Its children inherit ``environment``.
 
         Raises:
-            CannotStart: it did not answer.
+            StartupError: supervisord did not respond.
         """
         self._socket.unlink(missing_ok=True)
         command = [sys.executable, "-m", "supervisor.supervisord"]
@@ -113,20 +113,20 @@ class Supervisor:
             env={**environment, MARK: str(self.layout.home)},
             cwd=ROOT,
             stdin=subprocess.DEVNULL,
-            # A session of its own: Ctrl-C is for the launcher, which then stops things in order.
+            # Use a new session so that only the launcher receives Ctrl-C and controls the shutdown.
             start_new_session=True,
         )
         deadline = time.monotonic() + _START_SECONDS
         while not self._answers():
             if time.monotonic() > deadline or not self.is_alive:
                 raise CannotStart(
-                    f"The supervisor did not start; see {self.layout.logs / 'supervisord.log'}."
+                    f"The supervisor did not start. See {self.layout.logs / 'supervisord.log'}."
                 )
             time.sleep(0.05)
 
     @property
     def is_alive(self) -> bool:
-        """Whether supervisord itself runs."""
+        """Whether supervisord is running."""
         return self._process is not None and self._process.poll() is None
 
     def _rpc(self) -> Any:
@@ -141,19 +141,19 @@ class Supervisor:
         return True
 
     def launch(self, *names: str) -> None:
-        """Start the programs called ``names`` without waiting for them."""
+        """Start the named programs without waiting for them."""
         rpc = self._rpc()
         for name in names:
             try:
-                rpc.startProcess(name, False)  # noqa: FBT003 -- XML-RPC knows no keywords
+                rpc.startProcess(name, False)  # noqa: FBT003 -- XML-RPC has no keyword arguments
             except Fault as fault:
                 raise CannotStart(f"{name} could not be started: {fault.faultString}") from fault
 
     def pids(self) -> dict[str, int]:
-        """Return the pid of each program that runs, 0 for one that was given up; none if supervisord died."""
+        """Return PIDs by program name, with 0 for failed programs. Empty if supervisord has exited."""
         try:
             programs = self._rpc().getAllProcessInfo()
-        except (OSError, HTTPException):  # before or in the middle of its answer
+        except (OSError, HTTPException):  # supervisord exited before or during the response
             return {}
         return {
             info["name"]: info["pid"]
@@ -162,7 +162,7 @@ class Supervisor:
         }
 
     def stop(self) -> None:
-        """Stop everything in the reverse order of the stages, and supervisord last."""
+        """Stop the programs in reverse stage order, and then supervisord."""
         if self._process is None:
             return
         for number in sorted({program.stage for program in self.programs}, reverse=True):
@@ -179,13 +179,13 @@ class Supervisor:
     def _stop_together(self, programs: list[Program]) -> None:
         rpc = self._rpc()
         for program in programs:
-            with contextlib.suppress(Fault):  # it does not run
-                rpc.stopProcess(program.name, False)  # noqa: FBT003 -- XML-RPC knows no keywords
+            with contextlib.suppress(Fault):  # the program is not running
+                rpc.stopProcess(program.name, False)  # noqa: FBT003 -- XML-RPC has no keyword arguments
         names = {program.name for program in programs}
         deadline = time.monotonic() + max(program.stop_seconds for program in programs) + 5
         while time.monotonic() < deadline:
             states = {info["name"]: info["state"] for info in rpc.getAllProcessInfo()}
             if not any(states[name] in _ALIVE for name in names):
                 return
-            # Asking also wakes supervisord, which looks for ended children once a second otherwise.
+            # Polling also wakes supervisord, which otherwise reaps children only once a second.
             time.sleep(0.05)

@@ -1,12 +1,12 @@
-"""PostgreSQL refuses to run as root. What to put before its command line when we are root.
+"""Choose how to run PostgreSQL, which does not start as root.
 
-`initdb` also refuses a user whom the machine has no name for; the first way helps there too.
+`initdb` also fails for a user ID without a passwd entry, which the first option solves too.
 
-1. A user namespace in which it sees itself as nobody, while its files stay root's: no user is made,
-   nothing changes owner, and it works from root's own closed home directory.
-2. Else the user nobody itself, with the data and a copy of the programs under /var/tmp, because the
-   checkout may be below a directory that only root can enter.
-3. Else an error.
+1. Use a user namespace in which PostgreSQL sees itself as `nobody` while root still owns its files.
+This creates no user, changes no ownership and works inside root's private home directory.
+2. Otherwise, run as the real `nobody` user, with the data and a copy of the binaries under
+/var/tmp, because the checkout may be in a directory that only root can access.
+3. Otherwise, raise an error.
 """
 
 import hashlib
@@ -32,13 +32,13 @@ _SHARED = Path("/var/tmp")  # noqa: S108 -- the owner of each directory in it is
 
 @dataclass(frozen=True)
 class Identity:
-    """As whom PostgreSQL runs."""
+    """The operating system user that PostgreSQL runs as."""
 
     prefix: tuple[str, ...]
-    """The words to put before a PostgreSQL command."""
+    """The arguments to prepend to a PostgreSQL command."""
 
     is_nobody: bool = False
-    """The data directory must belong to nobody and lie where nobody may go."""
+    """Whether the data directory must be owned by and accessible to the `nobody` user."""
 
     def command(self, program: str) -> list[str]:
         """Return the command line that starts a PostgreSQL program as this user."""
@@ -49,30 +49,30 @@ class Identity:
         return [*self.prefix, str(path)]
 
     def data_directory(self, home: Path) -> Path:
-        """Return where the data of ``home`` lies."""
+        """Return the data directory for the installation at ``home``."""
         return (_nobodys(home) if self.is_nobody else home) / "postgres"
 
     def socket_directory(self, home: Path) -> Path:
-        """Return where the socket of ``home`` lies."""
+        """Return the socket directory for the installation at ``home``."""
         return _nobodys(home) / "run" if self.is_nobody else socket_directory(home)
 
     def create(self, directory: Path) -> None:
-        """Create ``directory`` for the user who runs PostgreSQL, and for nobody else.
+        """Create ``directory`` so that only the PostgreSQL user can access it.
 
         Raises:
-            CannotStart: it belongs to somebody else.
+            StartupError: the directory belongs to another user.
         """
-        wanted = NOBODY if self.is_nobody else os.geteuid()
+        owner_uid = NOBODY if self.is_nobody else os.geteuid()
         if not directory.exists():
             directory.mkdir(mode=0o700, parents=True)
-            os.chown(directory, wanted, -1)
-        if directory.is_symlink() or directory.stat().st_uid != wanted:
+            os.chown(directory, owner_uid, -1)
+        if directory.is_symlink() or directory.stat().st_uid != owner_uid:
             raise CannotStart(f"{directory} belongs to another user. Remove it, then start again.")
         directory.chmod(0o700)
 
 
 def _nobodys(home: Path) -> Path:
-    """Return the place of ``home`` where nobody may go."""
+    """Return a substitute for ``home`` that the `nobody` user can access."""
     digest = hashlib.sha256(os.fsencode(home)).hexdigest()[:12]
     return _SHARED / f"gatehouse-{digest}"
 
@@ -82,7 +82,7 @@ def _copy_programs(package: Path) -> Path:
     """Copy PostgreSQL to a directory that every user can read, once per build, and return it.
 
     Raises:
-        CannotStart: the directory exists and belongs to another user.
+        StartupError: the directory exists and belongs to another user.
     """
     build = hashlib.sha256(postgres_binary("postgres").read_bytes()).hexdigest()[:12]
     copy = _SHARED / f"gatehouse-postgres-{build}"
@@ -105,12 +105,12 @@ def _works(prefix: tuple[str, ...]) -> bool:
     """Check that PostgreSQL starts with this prefix. Unlike `postgres`, `initdb` needs bundled libraries."""
     if shutil.which(prefix[0]) is None:
         return False
-    trial = [*Identity(prefix, is_nobody=prefix == _NOBODY).command("initdb"), "--version"]
-    return subprocess.run(trial, capture_output=True, check=False).returncode == 0
+    command = [*Identity(prefix, is_nobody=prefix == _NOBODY).command("initdb"), "--version"]
+    return subprocess.run(command, capture_output=True, check=False).returncode == 0
 
 
 def _has_a_name() -> bool:
-    """Say whether this user is known; `initdb` looks the name up (containers make up user ids)."""
+    """Return whether the current user has a passwd entry, which `initdb` needs. Containers may lack one."""
     try:
         pwd.getpwuid(os.geteuid())
     except KeyError:
@@ -120,10 +120,11 @@ def _has_a_name() -> bool:
 
 @cache
 def postgres_identity() -> Identity:
-    """Return the first way in which PostgreSQL runs here.
+    """Return the first identity under which PostgreSQL can run on this machine.
 
     Raises:
-        CannotStart: we are root, or a user without a name, and no way works.
+        StartupError: the current user is root or has no passwd entry, and no workaround is
+            available.
     """
     is_root = os.geteuid() == 0
     if not is_root and _has_a_name():
@@ -132,9 +133,11 @@ def postgres_identity() -> Identity:
         return Identity(_NAMESPACE)
     if is_root and _works(_NOBODY):
         return Identity(_NOBODY, is_nobody=True)
-    who = "as root" if is_root else f"for user id {os.geteuid()}, which has no name here"
+    user_description = (
+        "as root" if is_root else f"as user ID {os.geteuid()}, which has no passwd entry"
+    )
     raise CannotStart(
-        f"PostgreSQL refuses to run {who}, and this machine allows no way round it (a user "
-        "namespace, or the user nobody). Run it as another user, or set "
+        f"PostgreSQL cannot run {user_description}, and this machine allows neither a user "
+        "namespace nor switching to the user nobody. Run Gatehouse as another user, or set "
         "DATABASE_URL."
     )

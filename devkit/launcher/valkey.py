@@ -1,4 +1,4 @@
-"""One Valkey server: its configuration and its command line."""
+"""Configure, start and check the embedded Valkey server."""
 
 import os
 import time
@@ -11,12 +11,12 @@ from devkit.launcher.binaries import valkey_binary
 from devkit.launcher.errors import CannotStart
 
 BROKER, CACHE = 0, 1
-"""The database numbers: clearing the cache must not empty the queues."""
+"""Separate database numbers, so that clearing the cache does not empty the queues."""
 
 
 @dataclass(frozen=True)
 class ValkeyServer:
-    """A server on loopback, with its data in ``data``."""
+    """A Valkey server that listens on loopback and stores its files in ``data``."""
 
     data: Path
     port: int
@@ -25,7 +25,7 @@ class ValkeyServer:
 
     @property
     def configuration(self) -> Path:
-        """The file that keeps the password out of the process table (0600)."""
+        """The configuration file (mode 0600), which keeps the password off the command line."""
         return self.data / "valkey.conf"
 
     def configure(self) -> None:
@@ -39,29 +39,30 @@ class ValkeyServer:
             f"appendonly {'yes' if self.durable else 'no'}",
             "appendfsync everysec",
             'save ""',
-            # A full broker refuses messages; it does not drop old ones to make room.
+            # A full broker must reject new messages instead of evicting old ones.
             "maxmemory-policy noeviction",
             "databases 64",
             "loglevel warning",
-            # It would write its title over its environment, by which `processes.leftovers` knows it.
+            # The process title would overwrite the environment that `processes.find_leftovers`
+            # reads.
             "set-proc-title no",
         ]
         self.configuration.touch(mode=0o600)
         self.configuration.write_text("\n".join(lines) + "\n")
 
     def command(self) -> list[str]:
-        """Return the command line of the server."""
+        """Return the command line that starts the server."""
         return [os.fspath(valkey_binary()), os.fspath(self.configuration)]
 
     def url(self, number: int) -> str:
-        """Return the address of database ``number``."""
+        """Return the URL of database ``number``."""
         return f"redis://:{self.password}@127.0.0.1:{self.port}/{number}"
 
     def wait_until_ready(self, seconds: float = 30) -> None:
-        """Return as soon as the server answers with its data loaded.
+        """Wait until the server has loaded its data and responds.
 
         Raises:
-            CannotStart: it did not within ``seconds``.
+            StartupError: the server was not ready within ``seconds``.
         """
         deadline = time.monotonic() + seconds
         with redis.Redis.from_url(self.url(BROKER), socket_timeout=2) as client:

@@ -1,4 +1,4 @@
-"""The witness of `make run`: on the same machine it proves nothing, but shows how one works."""
+"""The local witness for `make run`. It is only a demonstration, because it is not independent."""
 
 from pathlib import Path
 from typing import Final
@@ -12,22 +12,22 @@ NAME: Final = "localhost/witness"
 
 
 def write_policy(directory: Path, signer_key: Path, port: int) -> Path:
-    """Write the policy under which one of the witness's keys suffices, and return its path.
+    """Write a witness policy that accepts any one of the witness's keys and return its path.
 
     Raises:
-        CannotStart: a key file holds no key.
+        StartupError: a key file is invalid.
     """
     key, policy = directory / "key", directory / "policy"
     try:
         keys = keys_in(key) if key.exists() else make_keys(key, NAME)
         log = SigningKey.of(signer_key.read_text(encoding="utf-8").split()[0]).verifier
     except (Malformed, OSError, IndexError) as error:
-        raise CannotStart(f"The keys of log and witness cannot be read: {error}") from error
+        raise CannotStart(f"Cannot read the audit log or witness keys: {error}") from error
     names = [f"local-{number}" for number in range(1, len(keys) + 1)]
     lines = [f"log {log}"]
     lines += [
-        f"witness {name} {each.verifier} http://127.0.0.1:{port}"
-        for name, each in zip(names, keys, strict=True)
+        f"witness {name} {witness_key.verifier} http://127.0.0.1:{port}"
+        for name, witness_key in zip(names, keys, strict=True)
     ]
     lines += [f"group local any {' '.join(names)}", "quorum local", ""]
     policy.write_text("\n".join(lines), encoding="utf-8")

@@ -1,1 +1,1 @@
-"""What would have left the demo: messages stay on this machine, and a page shows them."""
+"""The demo mailbox, which stores outgoing notifications locally and shows them on a page."""

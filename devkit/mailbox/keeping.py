@@ -1,4 +1,4 @@
-"""Keep messages as files, one each; the newest of them."""
+"""Store the most recent notifications, one file each."""
 
 import json
 from collections.abc import Sequence
@@ -20,31 +20,31 @@ _numbers: Final = count()
 
 
 def keep(channel: Channel, to: Subscription, messages: Sequence[Message]) -> str:
-    """Keep what would have left; return what the delivery says of it."""
-    kept = {
+    """Store messages instead of sending them and return the delivery result text."""
+    entry = {
         "at": timezone.now().isoformat(),
         "channel": channel.title,
         "place": to.address or (to.owner.email if channel.name == "email" else channel.place(to)),
         "owner": to.owner_id,
         "title": joined_title(messages),
-        "messages": [{**asdict(each), "at": each.at.isoformat()} for each in messages],
+        "messages": [{**asdict(message), "at": message.at.isoformat()} for message in messages],
     }
-    place = _directory()
-    place.mkdir(parents=True, exist_ok=True)
+    directory = _directory()
+    directory.mkdir(parents=True, exist_ok=True)
     name = f"{timezone.now():%Y%m%d%H%M%S%f}-{next(_numbers)}"
-    unfinished = place / f"{name}.part"
-    unfinished.write_text(json.dumps(kept), encoding="utf-8")
-    unfinished.rename(place / f"{name}.json")
-    for old in sorted(place.glob("*.json"))[:-MOST]:
+    temporary = directory / f"{name}.part"
+    temporary.write_text(json.dumps(entry), encoding="utf-8")
+    temporary.rename(directory / f"{name}.json")
+    for old in sorted(directory.glob("*.json"))[:-MOST]:
         old.unlink(missing_ok=True)
-    return "It stayed in the demo's mailbox."
+    return "Saved to the demo mailbox."
 
 
-def kept_for(person: User) -> list[dict[str, Any]]:
-    """Return what was meant for a person, the newest first; an administrator reads all of it."""
+def kept_for(user: User) -> list[dict[str, Any]]:
+    """Return a user's messages, newest first. Administrators see all messages."""
     files = sorted(_directory().glob("*.json"), reverse=True)
-    found = [json.loads(each.read_text(encoding="utf-8")) for each in files]
-    return [each for each in found if person.is_superuser or each["owner"] == person.pk]
+    entries = [json.loads(file.read_text(encoding="utf-8")) for file in files]
+    return [entry for entry in entries if user.is_superuser or entry["owner"] == user.pk]
 
 
 def _directory() -> Path:

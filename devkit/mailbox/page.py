@@ -1,4 +1,4 @@
-"""``/mailbox/``."""
+"""The ``/mailbox/`` page."""
 
 from typing import Any
 
@@ -7,10 +7,10 @@ from devkit.mailbox.keeping import kept_for
 
 
 class MailboxPage(Page):
-    """What would have left for whoever looks."""
+    """Show the notifications that would have been sent to the current user."""
 
     template_name = "devkit/mailbox.html"
 
     def context(self) -> dict[str, Any]:
-        """Read it."""
+        """Return the 50 most recent messages."""
         return {"letters": kept_for(self.caller)[:50]}

@@ -1,7 +1,7 @@
-"""A small Kubernetes API server of our own, for the demo and the tests.
+"""A small simulated Kubernetes API server for the demo and the tests.
 
-It is honest rather than complete: what it answers, a real API server would answer too, and
-``tests/contract`` runs against both. See ``docs/sandbox-cluster.md``.
+It implements a subset of the API, but that subset behaves like a real API server:
+``tests/contract`` runs against both.
 
-No Django here: the server is its own process and may be started without the portal.
+The server runs in its own process and does not depend on Django or Gatehouse.
 """

@@ -1,4 +1,4 @@
-"""``python -m devkit.sandbox_cluster``: start a sandbox cluster; one line tells where it is."""
+"""``python -m devkit.sandbox_cluster``: start a sandbox cluster and print its URL."""
 
 import argparse
 import asyncio
@@ -12,7 +12,7 @@ from devkit.sandbox_cluster.snapshot import SnapshotUnreadable
 
 
 def main(arguments: list[str] | None = None) -> int:
-    """Serve until a signal comes. Answer the exit code."""
+    """Serve until SIGINT or SIGTERM and return the exit status."""
     options = _parser().parse_args(arguments)
     try:
         token = options.token_file.read_text().strip() if options.token_file else ""
@@ -28,7 +28,7 @@ def main(arguments: list[str] | None = None) -> int:
             )
         )
     except (OSError, SnapshotUnreadable) as error:
-        sys.stderr.write(f"The sandbox cluster cannot start: {error}\n")
+        sys.stderr.write(f"Cannot start the sandbox cluster: {error}\n")
         return 1
     asyncio.run(_serve(server))
     return 0
@@ -48,13 +48,20 @@ def _announce(url: str) -> None:
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="devkit.sandbox_cluster", description=__doc__)
     parser.add_argument("--host", default="127.0.0.1")
-    parser.add_argument("--port", type=int, default=0, help="0 takes any free port")
-    parser.add_argument("--state", type=Path, help="keep the cluster's state in this file")
-    parser.add_argument("--token-file", type=Path, help="ask for the bearer token in this file")
-    parser.add_argument("--certificate", type=Path, help="serve TLS with this certificate (PEM)")
-    parser.add_argument("--key", type=Path, help="the certificate's key (PEM)")
     parser.add_argument(
-        "--start-delay", type=float, default=0.3, help="seconds until a pod's containers run"
+        "--port", type=int, default=0, help="port to listen on (default: any free port)"
+    )
+    parser.add_argument("--state", type=Path, help="save the cluster state to this file")
+    parser.add_argument(
+        "--token-file", type=Path, help="require the bearer token stored in this file"
+    )
+    parser.add_argument("--certificate", type=Path, help="serve TLS with this certificate (PEM)")
+    parser.add_argument("--key", type=Path, help="private key for the certificate (PEM)")
+    parser.add_argument(
+        "--start-delay",
+        type=float,
+        default=0.3,
+        help="delay in seconds before a pod's containers start",
     )
     return parser
 

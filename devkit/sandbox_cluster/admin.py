@@ -1,4 +1,4 @@
-"""The sandbox's own endpoint, ``/sandbox/v1/``: faults, pause, compaction."""
+"""The sandbox admin API at ``/sandbox/v1/``: inject faults, pause controllers, compact history."""
 
 from http import HTTPStatus
 from typing import Any
@@ -13,7 +13,7 @@ from devkit.sandbox_cluster.requests import read_json
 
 
 class Admin:
-    """The calls by which a test or a demo makes things go wrong."""
+    """Endpoints that tests and the demo use to inject failures."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
@@ -46,7 +46,7 @@ class Admin:
         return Response(status_code=HTTPStatus.NO_CONTENT)
 
     async def steer(self, request: Request) -> Response:
-        """Pause the controllers and nodes with ``{"paused": true}``, or let them go on."""
+        """Pause the controllers and the node with ``{"paused": true}``, or resume them with ``false``."""
         body: Any = read_json(await request.body())
         if not isinstance(body, dict) or not isinstance(body.get("paused"), bool):
             raise errors.bad_request("paused must be true or false")
@@ -55,6 +55,6 @@ class Admin:
         return JSONResponse({"paused": self._cluster.paused})
 
     async def compact(self, request: Request) -> Response:
-        """Forget the history, so that older revisions are answered with 410."""
+        """Discard the change history, so that requests for older revisions return 410."""
         self._cluster.store.compact()
         return JSONResponse({"compacted": self._cluster.store.compacted})

@@ -1,4 +1,4 @@
-"""Admission of pods: what a namespace refuses to them, and not to what makes them."""
+"""Pod admission: Pod Security and quotas, which reject pods but not their owning workloads."""
 
 from typing import Any
 
@@ -10,19 +10,19 @@ Object = dict[str, Any]
 
 
 def refusal(store: Store, namespace: str, pod_spec: Object) -> str:
-    """Return why no such pod may be made there; empty if it may."""
-    refused = pod_security.refusal(store.get(NAMESPACE, "", namespace), pod_spec)
-    return refused or _over_quota(store, namespace)
+    """Return the reason why the namespace rejects the pod, or "" if it is admitted."""
+    reason = pod_security.refusal(store.get(NAMESPACE, "", namespace), pod_spec)
+    return reason or _over_quota(store, namespace)
 
 
 def _over_quota(store: Store, namespace: str) -> str:
     for quota in store.all(RESOURCE_QUOTA, namespace):
-        most = (quota["spec"].get("hard") or {}).get("pods")
-        used = _living(store, namespace) if most else 0
-        if most and used >= int(most):
+        limit = (quota["spec"].get("hard") or {}).get("pods")
+        used = _living(store, namespace) if limit else 0
+        if limit and used >= int(limit):
             return (
                 f"exceeded quota: {quota['metadata']['name']}, requested: pods=1, "
-                f"used: pods={used}, limited: pods={most}"
+                f"used: pods={used}, limited: pods={limit}"
             )
     return ""
 

@@ -1,4 +1,4 @@
-"""The API server's HTTP side: routes, discovery, and every verb on every kind."""
+"""HTTP routes of the API server: discovery and the verbs for every resource."""
 
 import logging
 from collections.abc import Awaitable, Callable
@@ -39,14 +39,14 @@ VERSION = {
     "compiler": "none",
     "platform": "sandbox",
 }
-"""The version whose behaviour the sandbox follows."""
+"""The Kubernetes version that the sandbox imitates."""
 
 PATCHES = (verbs.MERGE_PATCH, verbs.STRATEGIC_PATCH, verbs.APPLY_PATCH)
 METHODS = ["GET", "POST", "PUT", "PATCH", "DELETE"]
 
 
 class Api:
-    """What happens with a request to ``/api`` and ``/apis``."""
+    """Handle resource requests under ``/api`` and ``/apis``."""
 
     def __init__(self, cluster: Cluster, snapshot: Snapshot) -> None:
         self._store = cluster.store
@@ -112,12 +112,12 @@ class Api:
         status = HTTPStatus.CREATED if is_new else HTTPStatus.OK
         return await self._kept(patched, status, self._warnings(target, patched))
 
-    def _warnings(self, target: Target, written: Object) -> dict[str, str]:
-        """Warn of pods that will be refused, as ``NewWarningHeader`` of apimachinery writes it."""
+    def _warnings(self, target: Target, body: Object) -> dict[str, str]:
+        """Build a Warning header for pods that will be rejected (see ``NewWarningHeader``)."""
         if target.resource not in MAKES_PODS or target.subresource:
             return {}
         namespace = self._store.get(NAMESPACE, "", target.namespace)
-        text = pod_security.warning(namespace, written["spec"]["template"]["spec"])
+        text = pod_security.warning(namespace, body["spec"]["template"]["spec"])
         quoted = text.replace("\\", "\\\\").replace('"', '\\"')
         return {"Warning": f'299 - "{quoted}"'} if text else {}
 
@@ -127,17 +127,17 @@ class Api:
 
     async def _delete_many(self, request: Request, target: Target) -> Response:
         options = await _delete_options(request)
-        listed = listing.listing(self._store, target, request.query_params)
-        for item in listed["items"]:
+        object_list = listing.listing(self._store, target, request.query_params)
+        for item in object_list["items"]:
             metadata = item["metadata"]
-            one = Target(target.resource, metadata.get("namespace", ""), metadata["name"])
-            deletion.delete(self._store, one, options)
-        return await self._kept(listed)
+            item_target = Target(target.resource, metadata.get("namespace", ""), metadata["name"])
+            deletion.delete(self._store, item_target, options)
+        return await self._kept(object_list)
 
     async def _kept(
         self, body: Object, status: int = HTTPStatus.OK, headers: dict[str, str] | None = None
     ) -> Response:
-        """Answer a write when it is on disk."""
+        """Save the state to disk and then return the response."""
         await self._snapshot.keep()
         return JSONResponse(body, status, headers)
 
@@ -160,26 +160,26 @@ async def _version(_request: Request) -> Response:
 
 
 async def _discover(request: Request) -> Response:
-    """Answer what kinds there are: ``/api``, ``/apis``, a group, a group's version."""
+    """Serve API discovery for ``/api``, ``/apis``, a group or a group version."""
     parts = [part for part in request.url.path.split("/") if part]
     if parts == ["api"]:
         return JSONResponse({"kind": "APIVersions", "versions": ["v1"]})
     if parts == ["apis"]:
         return JSONResponse(resources.group_list())
-    groups = {each["name"]: each for each in resources.group_list()["groups"]}
+    groups = {group_entry["name"]: group_entry for group_entry in resources.group_list()["groups"]}
     if parts[0] == "apis" and len(parts) == 2:  # noqa: PLR2004 -- /apis/{group}
         if parts[1] not in groups:
             raise errors.no_such_path()
         return JSONResponse({"kind": "APIGroup", "apiVersion": "v1", **groups[parts[1]]})
     group, version = ("", parts[1]) if parts[0] == "api" else (parts[1], parts[2])
-    found = resources.resource_list(group, version)
-    if found is None:
+    resource_list = resources.resource_list(group, version)
+    if resource_list is None:
         raise errors.no_such_path()
-    return JSONResponse(found)
+    return JSONResponse(resource_list)
 
 
 async def _review_access(request: Request) -> Response:
-    """Answer a SelfSubjectAccessReview: whoever has the token may do everything."""
+    """Handle a SelfSubjectAccessReview. Every authenticated client has all permissions."""
     body = read_json(await request.body())
     if not isinstance(body, dict) or not isinstance(body.get("spec"), dict):
         raise errors.bad_request("a SelfSubjectAccessReview needs a spec")
@@ -189,14 +189,14 @@ async def _review_access(request: Request) -> Response:
 
 async def _answer_refusal(_request: Request, error: Exception) -> Response:
     if not isinstance(error, StatusError):
-        logger.error("The sandbox cluster stumbled", exc_info=error)
+        logger.error("Unhandled error in the sandbox cluster", exc_info=error)
         error = StatusError(500, "InternalError", f"Internal error occurred: {error!r}")
     headers = {"Retry-After": "1"} if error.code == HTTPStatus.TOO_MANY_REQUESTS else None
     return JSONResponse(error.as_json(), error.code, headers)
 
 
 def build(cluster: Cluster, snapshot: Snapshot, *, token: str = "") -> Guard:
-    """Put the application together."""
+    """Build the ASGI application."""
     admin = Admin(cluster)
     routes = [
         Route("/livez", _ok),

@@ -1,8 +1,8 @@
-"""Server-side apply: merge what a manager says into the object, refuse what is another's.
+"""Server-side apply: merge a field manager's configuration into an object and detect conflicts.
 
-Follows ``structured-merge-diff``: merge by schema, compare with the live object, conflict where
-another manager owns a changed field, then drop what this manager applied before and no longer does
-and nobody else owns.
+Follows ``structured-merge-diff``: merge by schema, compare with the live object, and report a
+conflict if another manager owns a changed field. Then remove the fields that this manager no longer
+applies and no other manager owns.
 """
 
 import copy
@@ -19,7 +19,7 @@ Object = dict[str, Any]
 
 @dataclass(frozen=True)
 class Applying:
-    """How a body is applied: by whom, to what kind, and whether by force."""
+    """The field manager, API version and flags of an apply request."""
 
     manager: str
     api_version: str
@@ -28,10 +28,10 @@ class Applying:
     subresource: str = ""
 
 
-def apply(live: Object | None, body: Object, how: Applying) -> Object:
-    """Answer the object after ``body`` was applied. Raise 409 on a field of somebody else."""
-    manager = Manager(APPLY, how.manager, how.subresource)
-    api_version, custom = how.api_version, how.custom
+def apply(live: Object | None, body: Object, options: Applying) -> Object:
+    """Return the object with ``body`` applied. Raise 409 if another manager owns a changed field."""
+    manager = Manager(APPLY, options.manager, options.subresource)
+    api_version, custom = options.api_version, options.custom
     body = without_nulls(body)
     applied = frozenset(flatten(body, custom=custom))
     if live is None:
@@ -46,7 +46,7 @@ def apply(live: Object | None, body: Object, how: Applying) -> Object:
     merged: Object = _merge(live, body, (), custom)
     new = flatten(merged, custom=custom)
     conflicts = _conflicts(managers, manager, old, new)
-    if conflicts and not how.force:
+    if conflicts and not options.force:
         raise _refusal(conflicts, api_version)
     for other, paths in conflicts.items():
         managers.set(other, managers.owned[other] - paths)
@@ -54,20 +54,20 @@ def apply(live: Object | None, body: Object, how: Applying) -> Object:
     owned = managers.owned.get(manager, frozenset())
     dropped = owned - applied
     managers.set(manager, applied)
-    # Items before what is in them: an item that stays keeps the keys that name it.
+    # Process list items before their fields, so that an item that remains keeps its key fields.
     for path in sorted(dropped, key=len):
         if not _is_key(path) and not managers.own(manager, path) and not _beneath(applied, path):
             _remove(merged, path)
-    now = flatten(merged, custom=custom)
-    managers.forget(frozenset(old) - frozenset(now))
-    if now != old or owned != applied:
+    final = flatten(merged, custom=custom)
+    managers.forget(frozenset(old) - frozenset(final))
+    if final != old or owned != applied:
         managers.wrote(manager)
     managers.write(merged, api_version)
     return merged
 
 
 def _is_key(path: Path) -> bool:
-    """Whether a path leads to one of the fields by which its item is named."""
+    """Return whether the path points to a key field of a list item."""
     if len(path) < 2:  # noqa: PLR2004 -- an item and its field
         return False
     (kind, keys), (_, name) = path[-2:]
@@ -75,40 +75,44 @@ def _is_key(path: Path) -> bool:
 
 
 def _beneath(paths: frozenset[Path], path: Path) -> bool:
-    return any(each[: len(path)] == path for each in paths)
+    return any(candidate[: len(path)] == path for candidate in paths)
 
 
 def _conflicts(
-    managers: Managers, who: Manager, old: Flat, new: Flat
+    managers: Managers, manager: Manager, old: Flat, new: Flat
 ) -> dict[Manager, frozenset[Path]]:
     changed = frozenset(path for path in new if path not in old or old[path] != new[path])
-    found = {other: owned & changed for other, owned in managers.owned.items() if other != who}
-    return {other: paths for other, paths in sorted(found.items()) if paths}
+    overlaps = {
+        other: owned & changed for other, owned in managers.owned.items() if other != manager
+    }
+    return {other: paths for other, paths in sorted(overlaps.items()) if paths}
 
 
 def _refusal(conflicts: dict[Manager, frozenset[Path]], api_version: str) -> errors.StatusError:
-    spelled = {who: who.spelled(api_version) for who in conflicts}
+    manager_names = {manager: manager.spelled(api_version) for manager in conflicts}
     causes = [
         errors.Cause(
-            "FieldManagerConflict", f"conflict with {spelled[who]}", fieldsets.spelled(path)
+            "FieldManagerConflict",
+            f"conflict with {manager_names[manager]}",
+            fieldsets.spelled(path),
         )
-        for who, paths in conflicts.items()
+        for manager, paths in conflicts.items()
         for path in fieldsets.in_order(paths)
     ]
     if len(causes) == 1:
-        only = causes[0]
-        message = f"Apply failed with 1 conflict: {only.message}: {only.field}"
+        cause = causes[0]
+        message = f"Apply failed with 1 conflict: {cause.message}: {cause.field}"
         return errors.apply_conflict(message, causes)
     lines = []
-    for who, paths in conflicts.items():
-        lines.append(f"conflicts with {spelled[who]}:")
+    for manager, paths in conflicts.items():
+        lines.append(f"conflicts with {manager_names[manager]}:")
         lines.extend(f"- {fieldsets.spelled(path)}" for path in fieldsets.in_order(paths))
     message = f"Apply failed with {len(causes)} conflicts: " + "\n".join(lines)
     return errors.apply_conflict(message, causes)
 
 
 def without_nulls(value: Any) -> Any:
-    """Drop what is ``null``: to the API's types it is the same as left out."""
+    """Remove ``null`` values, which the API treats as omitted."""
     if isinstance(value, dict):
         return {name: without_nulls(inner) for name, inner in value.items() if inner is not None}
     if isinstance(value, list):
@@ -134,35 +138,35 @@ def _merge_lists(live: list[Any], body: list[Any], names: tuple[str, ...], custo
     if kind == schema.ATOMIC:
         return clone(body)
     if kind == schema.SET:
-        return [*live, *(each for each in body if each not in live)]
-    wanted = {schema.item_key(item, keys): item for item in body}
+        return [*live, *(element for element in body if element not in live)]
+    applied_items = {schema.item_key(item, keys): item for item in body}
     merged = []
     for item in live:
-        mine = wanted.pop(schema.item_key(item, keys), None)
-        merged.append(item if mine is None else _merge(item, mine, names, custom))
-    return [*merged, *clone(list(wanted.values()))]
+        applied_item = applied_items.pop(schema.item_key(item, keys), None)
+        merged.append(item if applied_item is None else _merge(item, applied_item, names, custom))
+    return [*merged, *clone(list(applied_items.values()))]
 
 
 def _remove(body: Object, path: Path) -> None:
-    """Remove what a path leads to, and the maps that this leaves empty."""
+    """Remove the value at ``path`` and any maps that become empty."""
     parents: list[tuple[Any, Any]] = []
     node: Any = body
     for step in path:
-        place = _place(node, step)
-        if place is None:
+        position = _place(node, step)
+        if position is None:
             return
-        # The merged object shares its parts with the live one, which must not change.
-        node[place] = copy.copy(node[place])
-        parents.append((node, place))
-        node = node[place]
-    for depth, (parent, place) in enumerate(reversed(parents)):
-        if depth and (parent[place] or isinstance(parent, list)):
+        # The merged object shares data with the live object, which must not be modified.
+        node[position] = copy.copy(node[position])
+        parents.append((node, position))
+        node = node[position]
+    for depth, (parent, position) in enumerate(reversed(parents)):
+        if depth and (parent[position] or isinstance(parent, list)):
             return
-        del parent[place]
+        del parent[position]
 
 
 def _place(node: Any, step: fieldsets.Step) -> Any:
-    """Find the key or the index that a step leads to; ``None`` if there is nothing."""
+    """Return the key or index that a path step refers to, or ``None`` if it does not exist."""
     kind, value = step
     if kind == "f":
         return value if isinstance(node, dict) and value in node else None

@@ -1,4 +1,4 @@
-"""The cluster as a whole: its objects, its faults, its pace."""
+"""Shared cluster state: objects, faults and timings."""
 
 import time
 from collections.abc import Callable
@@ -10,27 +10,27 @@ from devkit.sandbox_cluster.store import Store
 
 @dataclass(frozen=True)
 class Pace:
-    """How fast things happen, in seconds."""
+    """Simulated delays, in seconds."""
 
     start: float = 0.3
-    """From a pod's scheduling until its containers run."""
+    """Time from scheduling a pod until its containers run."""
     stop: float = 0.1
-    """From a pod's deletion until it is gone."""
+    """Time from deleting a pod until it is removed."""
     work: float = 1.0
-    """For how long a Job's pod runs."""
+    """Run time of a Job's pod."""
     back_off: float = 0.5
-    """The first back-off of an image pull or a crash; it doubles each time …"""
+    """Initial backoff after a failed image pull or a crash. It doubles after each failure."""
     longest_back_off: float = 10.0
-    """… up to this."""
+    """Maximum backoff."""
 
 
 @dataclass
 class Cluster:
-    """What the API, the controllers and the nodes share."""
+    """State shared by the API, the controllers and the node."""
 
     store: Store = field(default_factory=Store)
     faults: Faults = field(default_factory=Faults)
     pace: Pace = field(default_factory=Pace)
     clock: Callable[[], float] = time.monotonic
     paused: bool = False
-    """Whether the controllers and the nodes rest; the API goes on."""
+    """Whether the controllers and the node are paused. The API keeps serving requests."""

@@ -1,4 +1,4 @@
-"""What the API server fills in when a manifest leaves it out."""
+"""Default values that the API server sets for omitted fields."""
 
 from typing import Any
 
@@ -16,11 +16,11 @@ from devkit.sandbox_cluster.resources import (
 
 Object = dict[str, Any]
 TEMPLATE_GENERATION = "deprecated.daemonset.template.generation"
-"""Counts the templates of a DaemonSet; its pods carry the number."""
+"""The annotation that counts a DaemonSet's template changes. Its pods carry the value as a label."""
 
 
 def fill_in(resource: Resource, body: Object) -> None:
-    """Fill an object's defaults in, in place."""
+    """Set an object's default values in place."""
     if resource == NAMESPACE:
         body.setdefault("spec", {}).setdefault("finalizers", ["kubernetes"])
         labels = body["metadata"].setdefault("labels", {})
@@ -105,7 +105,7 @@ def _fill_container(container: Object) -> None:
 
 
 def _pull_policy(image: Any) -> str:
-    """``Always`` for what may move (``latest``, or no tag at all), else ``IfNotPresent``."""
+    """Return ``Always`` for a ``latest`` or missing tag, and ``IfNotPresent`` otherwise."""
     if not isinstance(image, str) or "@" in image:
         return "IfNotPresent"
     _, colon, tag = image.rpartition("/")[2].partition(":")

@@ -1,4 +1,4 @@
-"""Deletion: at once, gracefully, of one or of many; dependents follow, go first, or stay."""
+"""Object deletion, with grace periods, preconditions and propagation policies."""
 
 from collections.abc import Mapping
 from http import HTTPStatus
@@ -16,7 +16,7 @@ POLICIES = {"Background": None, "Foreground": FOREGROUND, "Orphan": ORPHAN}
 
 
 def merged_options(query: Mapping[str, str], body: Any) -> Object:
-    """Read ``DeleteOptions`` from the body, then from the query."""
+    """Read ``DeleteOptions`` from the body. Query parameters take precedence."""
     options: Object = dict(body) if isinstance(body, dict) else {}
     for name in ("propagationPolicy", "gracePeriodSeconds", "dryRun"):
         if name in query:
@@ -33,7 +33,7 @@ def merged_options(query: Mapping[str, str], body: Any) -> Object:
 
 
 def delete(store: Store, target: Target, options: Object) -> Object:
-    """Delete one object; answer it if it is still there for a while, a ``Status`` if not."""
+    """Delete an object. Return the object if it is still terminating, or else a ``Status``."""
     resource = target.resource
     live = store.get(resource, target.namespace, target.name)
     _check_preconditions(target, live, options.get("preconditions") or {})
@@ -53,34 +53,34 @@ def delete(store: Store, target: Target, options: Object) -> Object:
 
 
 def _delete_pod(store: Store, target: Target, live: Object, options: Object) -> Object:
-    given = options.get("gracePeriodSeconds")
-    if given is None:
-        given = (live.get("spec") or {}).get("terminationGracePeriodSeconds", 30)
-    grace = int(given)
+    grace_period = options.get("gracePeriodSeconds")
+    if grace_period is None:
+        grace_period = (live.get("spec") or {}).get("terminationGracePeriodSeconds", 30)
+    grace = int(grace_period)
     if grace == 0 and not live["metadata"].get("finalizers"):
         return store.remove(POD, target.namespace, target.name)
     return writing.begin_deletion(store, POD, live, grace=grace)
 
 
 def _mark(store: Store, target: Target, live: Object, finalizer: str) -> Object:
-    known = live["metadata"].get("finalizers") or []
-    metadata = {**live["metadata"], "finalizers": [*known, finalizer]}
+    finalizers = live["metadata"].get("finalizers") or []
+    metadata = {**live["metadata"], "finalizers": [*finalizers, finalizer]}
     return writing.begin_deletion(store, target.resource, {**live, "metadata": metadata})
 
 
-def _check_preconditions(target: Target, live: Object, wanted: Object) -> None:
-    for name, word in (("uid", "UID"), ("resourceVersion", "ResourceVersion")):
-        if wanted.get(name) and wanted[name] != live["metadata"][name]:
+def _check_preconditions(target: Target, live: Object, preconditions: Object) -> None:
+    for name, label in (("uid", "UID"), ("resourceVersion", "ResourceVersion")):
+        if preconditions.get(name) and preconditions[name] != live["metadata"][name]:
             raise errors.another_one(
-                target.resource, target.name, word, wanted[name], live["metadata"][name]
+                target.resource, target.name, label, preconditions[name], live["metadata"][name]
             )
 
 
-def _done(target: Target, gone: Object) -> Object:
+def _done(target: Target, deleted: Object) -> Object:
     details: Object = {
         "name": target.name,
         "kind": target.resource.plural,
-        "uid": gone["metadata"]["uid"],
+        "uid": deleted["metadata"]["uid"],
     }
     if target.resource.group:
         details["group"] = target.resource.group

@@ -1,4 +1,4 @@
-"""Refusals, worded as the real API server words them: a ``Status`` with reason and causes."""
+"""API errors, as ``Status`` objects with the real API server's reasons and messages."""
 
 from dataclasses import dataclass, field
 from http import HTTPStatus
@@ -11,7 +11,7 @@ Object = dict[str, Any]
 
 @dataclass(frozen=True)
 class Cause:
-    """One thing wrong with a request: which field, which rule, in words."""
+    """One validation error: its reason, message and field."""
 
     reason: str
     message: str
@@ -23,7 +23,7 @@ class Cause:
 
 @dataclass
 class StatusError(Exception):
-    """An answer other than success."""
+    """An error response."""
 
     code: int
     reason: str
@@ -87,25 +87,28 @@ def modified_meanwhile(resource: Resource, name: str) -> StatusError:
 
 
 def precondition_failed(
-    resource: Resource, name: str, what: str, wanted: str, found: str
+    resource: Resource, name: str, field_name: str, expected: str, actual: str
 ) -> StatusError:
     return StatusError(
         HTTPStatus.CONFLICT,
         "Conflict",
         f'Operation cannot be fulfilled on {resource.qualified} "{name}": Precondition failed: '
-        f"{what} in precondition: {wanted}, {what} in object meta: {found}",
+        f"{field_name} in precondition: {expected}, {field_name} in object meta: {actual}",
         _details(resource, name),
     )
 
 
-def another_one(resource: Resource, name: str, what: str, wanted: str, found: str) -> StatusError:
-    """Refuse a deletion that means another object (apiserver/pkg/registry/rest/delete.go)."""
-    why = "deleted and then recreated" if what == "UID" else "modified"
+def another_one(
+    resource: Resource, name: str, field_name: str, expected: str, actual: str
+) -> StatusError:
+    """Return the error for a failed delete precondition (apiserver/pkg/registry/rest/delete.go)."""
+    explanation = "deleted and then recreated" if field_name == "UID" else "modified"
     return StatusError(
         HTTPStatus.CONFLICT,
         "Conflict",
-        f'Operation cannot be fulfilled on {_kind_of(resource)} "{name}": the {what} in the precondition '
-        f"({wanted}) does not match the {what} in record ({found}). The object might have been {why}",
+        f'Operation cannot be fulfilled on {_kind_of(resource)} "{name}": the {field_name} in the '
+        f"precondition ({expected}) does not match the {field_name} in record ({actual}). "
+        f"The object might have been {explanation}",
         {**_details(resource, name), "kind": resource.kind},
     )
 
@@ -120,9 +123,9 @@ def apply_conflict(message: str, causes: list[Cause]) -> StatusError:
 
 
 def invalid(resource: Resource, name: str, causes: list[Cause]) -> StatusError:
-    """Refuse an object with every field that is wrong, as ``Deployment.apps "x" is invalid: …``."""
-    listed = [f"{cause.field}: {cause.message}" for cause in causes]
-    words = listed[0] if len(listed) == 1 else "[" + ", ".join(listed) + "]"
+    """Return a 422 error that lists every invalid field: ``Deployment.apps "x" is invalid: …``."""
+    messages = [f"{cause.field}: {cause.message}" for cause in causes]
+    summary = messages[0] if len(messages) == 1 else "[" + ", ".join(messages) + "]"
     details: Object = {"name": name, "kind": resource.kind}
     if resource.group:
         details["group"] = resource.group
@@ -130,7 +133,7 @@ def invalid(resource: Resource, name: str, causes: list[Cause]) -> StatusError:
     return StatusError(
         HTTPStatus.UNPROCESSABLE_ENTITY,
         "Invalid",
-        f'{_kind_of(resource)} "{name}" is invalid: {words}',
+        f'{_kind_of(resource)} "{name}" is invalid: {summary}',
         details,
     )
 
@@ -163,11 +166,11 @@ def method_not_allowed() -> StatusError:
     )
 
 
-def unsupported_media_type(given: str, accepted: list[str]) -> StatusError:
+def unsupported_media_type(content_type: str, accepted: list[str]) -> StatusError:
     return StatusError(
         HTTPStatus.UNSUPPORTED_MEDIA_TYPE,
         "UnsupportedMediaType",
         "the body of the request was in an unknown format - accepted media types include: "
         + ", ".join(accepted)
-        + (f" (not {given})" if given else ""),
+        + (f" (not {content_type})" if content_type else ""),
     )

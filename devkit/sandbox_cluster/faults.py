@@ -1,7 +1,7 @@
-"""Everything that may go wrong, on request: images that do not start, an API that does not answer.
+"""Fault injection for images, models, routes and API requests.
 
-Image faults are matched by digest or by repository. For demos without an admin call, a repository
-whose last part begins with ``broken-`` has the fault that its name says (see ``NAMED``).
+Image faults match by digest or repository. So that demos need no admin call, a repository whose
+last path segment starts with ``broken-`` gets the fault in ``FAULTS_BY_PREFIX``.
 """
 
 import time
@@ -15,7 +15,7 @@ from devkit.sandbox_cluster.images import Image
 
 MODEL_KINDS = ("model_load",)
 ROUTE_KINDS = ("no_routes", "unsplit_routes")
-"""How KServe is set up, or which release it is: see ``controllers/inference_routes.py``."""
+"""Faults that simulate a KServe configuration or version. See ``controllers/inference_routes.py``."""
 IMAGE_KINDS = (
     "image_pull",
     "crash_loop",
@@ -36,7 +36,7 @@ NAMED = {
     "broken-soon": "short_lived",
     "broken-answers": "failing_requests",
 }
-"""What a repository's last part begins with, and its fault; any other ``broken-`` crashes."""
+"""Fault kinds by repository name prefix. Any other ``broken-`` name causes a crash loop."""
 
 _TEXTS = ("repository", "digest", "address", "message", "method", "path")
 _NUMBERS = ("exit_code", "status", "requests", "seconds", "delay")
@@ -44,27 +44,27 @@ _NUMBERS = ("exit_code", "status", "requests", "seconds", "delay")
 
 @dataclass
 class Fault:
-    """One thing that goes wrong. Empty ``repository`` and ``digest`` match nothing."""
+    """An injected fault. An empty ``repository`` and ``digest`` match no image."""
 
     kind: str
     repository: str = ""
-    """An image's repository, whole or its last part."""
+    """An image repository, or its last path segment."""
     digest: str = ""
     address: str = ""
-    """A part of the address of a model."""
+    """A substring of a model's storage URI."""
     message: str = ""
     exit_code: int = 1
     status: int = 503
-    """What an ``error`` of the API answers: 500, 503, 429 …"""
+    """The HTTP status that an ``error`` fault returns, such as 500, 503 or 429."""
     requests: int | None = None
-    """An API fault ends after so many requests …"""
+    """The number of requests after which an API fault ends."""
     seconds: float | None = None
-    """… or after so much time; with neither it stays until it is deleted."""
+    """The time after which the fault ends. With neither limit, it lasts until it is deleted."""
     delay: float = 1.0
-    """How long ``slow`` waits before it answers, and ``short_lived`` runs before it ends."""
+    """The response delay of ``slow``, or the run time of ``short_lived``, in seconds."""
     method: str = ""
     path: str = ""
-    """An API fault strikes only requests of this method whose path contains this."""
+    """An API fault affects only requests that use ``method`` and whose path contains this text."""
     id: str = field(default_factory=lambda: uuid.uuid4().hex[:12])
     ends_at: float | None = None
 
@@ -73,8 +73,11 @@ class Fault:
             return False
         if self.digest:
             return self.digest == image.digest
-        whole = image.repository
-        return bool(self.repository) and self.repository in {whole, whole.rpartition("/")[2]}
+        repository = image.repository
+        return bool(self.repository) and self.repository in {
+            repository,
+            repository.rpartition("/")[2],
+        }
 
     def strikes_model(self, address: str) -> bool:
         return self.kind in MODEL_KINDS and self.address in address
@@ -89,14 +92,14 @@ class Fault:
 
 
 class Faults:
-    """The catalogue of what is wrong at the moment."""
+    """The active faults."""
 
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
         self._clock = clock
         self._faults: dict[str, Fault] = {}
 
     def declare(self, body: Any) -> Fault:
-        """Add a fault from the body of ``POST /sandbox/v1/faults``. Raise 400 for nonsense."""
+        """Add a fault from the body of ``POST /sandbox/v1/faults``. Raise 400 if it is invalid."""
         fault = _read(body)
         if fault.seconds is not None:
             fault.ends_at = self._clock() + fault.seconds
@@ -110,11 +113,13 @@ class Faults:
         self._faults.clear()
 
     def all(self) -> list[Fault]:
-        present = self._clock()
-        ended = [
-            f.id for f in self._faults.values() if f.ends_at is not None and f.ends_at < present
+        current_time = self._clock()
+        expired_ids = [
+            fault.id
+            for fault in self._faults.values()
+            if fault.ends_at is not None and fault.ends_at < current_time
         ]
-        for fault_id in ended:
+        for fault_id in expired_ids:
             del self._faults[fault_id]
         return list(self._faults.values())
 
@@ -122,7 +127,7 @@ class Faults:
         return any(fault.kind == kind for fault in self.all())
 
     def of_image(self, image: Image) -> Fault | None:
-        """Find what is wrong with an image; what was declared goes before what its name says."""
+        """Return the fault for an image. Injected faults take precedence over name prefixes."""
         for fault in self.all():
             if fault.strikes_image(image):
                 return fault
@@ -133,7 +138,7 @@ class Faults:
         return Fault(next(kinds, "crash_loop"))
 
     def of_model(self, address: str) -> Fault | None:
-        """Find why a model's files cannot be loaded; a path is none of an object store's."""
+        """Return the fault that prevents a model from loading. Local paths always fail."""
         for fault in self.all():
             if fault.strikes_model(address):
                 return fault
@@ -146,7 +151,7 @@ class Faults:
         return None
 
     def of_request(self, method: str, path: str) -> Fault | None:
-        """Find what befalls a request, and count it."""
+        """Return the fault for a request and count the request against the fault's limit."""
         for fault in self.all():
             if fault.strikes_request(method, path):
                 if fault.requests is not None:
@@ -171,7 +176,7 @@ def _check_fields(body: Any) -> None:
         raise bad_request(f"kind must be one of {', '.join(ALL_KINDS)}")
     unknown = set(body) - {"kind", *_TEXTS, *_NUMBERS}
     if unknown:
-        raise bad_request(f"unknown: {', '.join(sorted(unknown))}")
+        raise bad_request(f"unknown fields: {', '.join(sorted(unknown))}")
     for name in _TEXTS:
         if not isinstance(body.get(name, ""), str):
             raise bad_request(f"{name} must be a string")

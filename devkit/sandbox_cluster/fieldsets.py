@@ -1,7 +1,7 @@
-"""Sets of fields: how an object falls apart into paths, and how ``fieldsV1`` writes them down.
+"""Flatten objects into field paths, and convert sets of paths to and from ``fieldsV1``.
 
-A path is a tuple of steps: ``("f", name)`` into a map, ``("k", keys)`` to an item of a list map,
-``("v", value)`` to an element of a set.
+A path is a tuple of steps: ``("f", name)`` for a map field, ``("k", keys)`` for a list-map item and
+``("v", value)`` for a set element.
 """
 
 import json
@@ -16,7 +16,7 @@ Path = tuple[Step, ...]
 Flat = dict[Path, Any]
 
 ITEM = object()
-"""The value of the path to a list-map item itself; its fields have paths of their own."""
+"""Placeholder value for a list-map item. The item's fields have their own paths."""
 
 _SERVER_OWNED = frozenset(
     {
@@ -35,9 +35,10 @@ _SERVER_OWNED = frozenset(
 
 
 def flatten(body: Object, *, custom: bool) -> Flat:
-    """Take an object apart into its owned paths and their values.
+    """Return an object's ownable paths and their values.
 
-    What the server itself sets (name, uid, revision …) belongs to nobody and is left out.
+    Fields that the server sets, such as the name, UID and resource version, have no owner and are
+    omitted.
     """
     flat: Flat = {}
     for name, value in body.items():
@@ -77,14 +78,14 @@ def _flatten_list(
             flat[(*path, ("v", element))] = element
     else:
         for item in value:
-            at = (*path, ("k", schema.item_key(item, keys)))
-            flat[at] = ITEM
+            child_path = (*path, ("k", schema.item_key(item, keys)))
+            flat[child_path] = ITEM
             for name, inner in item.items():
-                _flatten(inner, (*at, ("f", name)), (*names, name), flat, custom)
+                _flatten(inner, (*child_path, ("f", name)), (*names, name), flat, custom)
 
 
 def encode(paths: Iterable[Path]) -> Object:
-    """Write a set of paths as ``fieldsV1``."""
+    """Encode a set of paths as ``fieldsV1``."""
     root: Object = {}
     for path in sorted(paths, key=_order):
         node = root
@@ -95,7 +96,7 @@ def encode(paths: Iterable[Path]) -> Object:
 
 
 def _without_leaf_dots(node: Object) -> Object:
-    """``{".": {}}`` alone is a leaf and is written ``{}``."""
+    """Replace each leaf, ``{".": {}}``, with ``{}``."""
     return {
         name: {} if set(inner) == {"."} else _without_leaf_dots(inner)
         for name, inner in node.items()
@@ -103,22 +104,22 @@ def _without_leaf_dots(node: Object) -> Object:
 
 
 def decode(fields: Object) -> frozenset[Path]:
-    """Read ``fieldsV1``."""
-    found: set[Path] = set()
-    _decode(fields, (), found)
-    return frozenset(found)
+    """Decode ``fieldsV1`` into a set of paths."""
+    paths: set[Path] = set()
+    _decode(fields, (), paths)
+    return frozenset(paths)
 
 
-def _decode(node: Object, path: Path, found: set[Path]) -> None:
+def _decode(node: Object, path: Path, paths: set[Path]) -> None:
     for name, inner in node.items():
         if name == ".":
-            found.add(path)
+            paths.add(path)
             continue
-        at = (*path, _decode_step(name))
+        child_path = (*path, _decode_step(name))
         if inner:
-            _decode(inner, at, found)
+            _decode(inner, child_path, paths)
         else:
-            found.add(at)
+            paths.add(child_path)
 
 
 def _encode_step(step: Step) -> str:
@@ -148,7 +149,7 @@ def in_order(paths: Iterable[Path]) -> list[Path]:
 
 
 def spelled(path: Path) -> str:
-    """Spell a path as conflicts do: ``.spec.containers[name="api"].image``."""
+    """Format a path as conflict messages do: ``.spec.containers[name="api"].image``."""
     return "".join(_spell_step(step) for step in path)
 
 
@@ -157,5 +158,5 @@ def _spell_step(step: Step) -> str:
     if kind == "f":
         return f".{value}"
     if kind == "k":
-        return "[" + ",".join(f"{key}={json.dumps(each)}" for key, each in value) + "]"
+        return "[" + ",".join(f"{key}={json.dumps(key_value)}" for key, key_value in value) + "]"
     return f"[={json.dumps(value)}]"

@@ -1,4 +1,4 @@
-"""What stands before the API: the token, and the faults that befall requests."""
+"""ASGI middleware for token authentication and request faults."""
 
 import asyncio
 import hmac
@@ -13,9 +13,9 @@ from devkit.sandbox_cluster.errors import StatusError
 from devkit.sandbox_cluster.faults import Fault, Faults
 
 OPEN_PATHS = frozenset({"/livez", "/readyz", "/healthz", "/version", "/version/"})
-"""What the real API server too tells everybody."""
+"""Paths that need no authentication, as on a real API server."""
 HANG = 300.0
-"""How long a request may hang before the server gives up on it. Seconds."""
+"""How long a ``hang`` fault holds a request."""
 _REASONS = {
     HTTPStatus.UNAUTHORIZED: "Unauthorized",
     HTTPStatus.FORBIDDEN: "Forbidden",
@@ -27,7 +27,7 @@ _REASONS = {
 
 
 class Guard:
-    """An ASGI application around another."""
+    """Check the bearer token and apply request faults before calling the API."""
 
     def __init__(self, inner: ASGIApp, faults: Faults, token: str) -> None:
         self._inner = inner
@@ -42,7 +42,7 @@ class Guard:
         if path not in OPEN_PATHS and not self._may_enter(scope):
             await _refuse(send, errors.unauthorized())
             return
-        # The admin endpoint always answers: it is the way out of a fault.
+        # Faults never affect the admin API, because it is needed to remove them.
         is_admin = path.startswith("/sandbox/")
         fault = None if is_admin else self._faults.of_request(scope["method"], path)
         if fault is None or not await self._suffer(fault, send):
@@ -51,22 +51,22 @@ class Guard:
     def _may_enter(self, scope: Scope) -> bool:
         if not self._token:
             return True
-        given = dict(scope["headers"]).get(b"authorization", b"")
-        return hmac.compare_digest(given, b"Bearer " + self._token.encode())
+        authorization = dict(scope["headers"]).get(b"authorization", b"")
+        return hmac.compare_digest(authorization, b"Bearer " + self._token.encode())
 
     async def _suffer(self, fault: Fault, send: Send) -> bool:
-        """Let a request suffer a fault; answer whether that was the end of it."""
+        """Apply a fault to a request and return whether the fault ended the request."""
         if fault.kind == "slow":
             await asyncio.sleep(fault.delay)
             return False
         if fault.kind == "hang":
             await asyncio.sleep(HANG)
         elif fault.kind == "close":
-            # Promise more than what comes: the server then closes the connection.
+            # Send less than Content-Length promises, which makes the server close the connection.
             await _start(send, HTTPStatus.OK, 1_000)
             await send({"type": "http.response.body", "body": b"{", "more_body": True})
         else:
-            message = fault.message or "the sandbox was told to fail"
+            message = fault.message or "injected sandbox fault"
             reason = _REASONS.get(HTTPStatus(fault.status), "InternalError")
             await _refuse(send, StatusError(fault.status, reason, message))
         return True

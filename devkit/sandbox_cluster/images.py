@@ -1,4 +1,4 @@
-"""Image references: ``repository[:tag][@digest]``, and the digest that a reference runs as."""
+"""Parse image references (``repository[:tag][@digest]``) and resolve them to digests."""
 
 import hashlib
 import re
@@ -13,7 +13,7 @@ _TAG = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.-]{0,127}")
 
 @dataclass(frozen=True)
 class Image:
-    """A reference taken apart. ``digest`` is what it resolves to."""
+    """A parsed image reference and the digest that it resolves to."""
 
     reference: str
     repository: str
@@ -22,17 +22,18 @@ class Image:
 
     @property
     def id(self) -> str:
-        """What a node reports as ``imageID``."""
+        """The ``imageID`` that a node reports."""
         return f"{self.repository}@{self.digest}"
 
 
 def parse(reference: str) -> Image:
-    """Take a reference apart. A tag resolves to a digest derived from the reference.
+    """Parse an image reference.
 
-    There is no registry here: the same tag always is the same image.
+    There is no registry, so a tag resolves to a digest derived from the reference and never
+    changes.
     """
-    named, at, digest = reference.partition("@")
-    head, slash, last = named.rpartition("/")
+    tagged_name, at, digest = reference.partition("@")
+    head, slash, last = tagged_name.rpartition("/")
     name, colon, tag = last.partition(":")
     repository = f"{head}{slash}{name}"
     valid = bool(
@@ -47,5 +48,5 @@ def parse(reference: str) -> Image:
 
 
 def another_digest(digest: str) -> str:
-    """Answer a digest that is not this one, always the same."""
+    """Derive a different, deterministic digest from ``digest``."""
     return "sha256:" + hashlib.sha256(b"another than " + digest.encode()).hexdigest()

@@ -1,7 +1,8 @@
-"""KServe's InferenceService: what its webhook refuses, and which runtime serves which model.
+"""Webhook validation and runtime selection for KServe's InferenceService.
 
-After kserve/kserve: ``pkg/apis/serving/v1beta1/inference_service_validation.go`` and ``config/runtimes`` of
-v0.20.0. What the webhook does not look at, such as an address that nothing can load, fails in the controller.
+Modeled on kserve/kserve v0.20.0: ``pkg/apis/serving/v1beta1/inference_service_validation.go`` and
+``config/runtimes``. Errors that the webhook does not check, such as an unsupported storage URI,
+occur in the controller.
 """
 
 import re
@@ -16,7 +17,7 @@ Object = dict[str, Any]
 MODE = "serving.kserve.io/deploymentMode"
 STOP = "serving.kserve.io/stop"
 SOURCE = "internal.serving.kserve.io/storage-initializer-sourceuri"
-"""The annotation by which a pod says which model it was told to load."""
+"""The pod annotation that contains the model's storage URI."""
 SERVICE_LABEL = "serving.kserve.io/inferenceservice"
 REVISION_LABEL = "serving.knative.dev/revision"
 
@@ -53,13 +54,13 @@ RUNTIMES = (
     _runtime("kserve-pmmlserver", "v1 v2", "pmml"),
     _runtime("kserve-tritonserver", "v2 grpc-v2", "tensorrt onnx tensorflow triton"),
 )
-"""In the order in which KServe prefers them for a format."""
+"""The runtimes in KServe's order of preference."""
 
 
 def mode_of(body: Object) -> str:
-    """Answer how the service is deployed, by today's name."""
-    said = str((body["metadata"].get("annotations") or {}).get(MODE) or STANDARD)
-    return _FORMER_NAMES.get(said, said)
+    """Return the service's deployment mode, translating legacy names."""
+    mode = str((body["metadata"].get("annotations") or {}).get(MODE) or STANDARD)
+    return _FORMER_NAMES.get(mode, mode)
 
 
 def is_stopped(body: Object) -> bool:
@@ -86,20 +87,21 @@ def address_of(predictor: Object) -> str:
 
 
 def check(body: Object, before: Object | None) -> None:
-    """Refuse as KServe's validating webhook does: 403, in its words."""
-    complaint = (before and _changed(body, before)) or _complaint(body)
-    if complaint:
+    """Validate a service and raise the same 403 error as KServe's validating webhook."""
+    error = (before and _changed(body, before)) or _complaint(body)
+    if error:
         raise errors.forbidden(
             'admission webhook "inferenceservice.kserve-webhook-server.validator" denied the '
-            f"request: {complaint}"
+            f"request: {error}"
         )
 
 
 def _changed(body: Object, before: Object) -> str:
-    known = (before.get("status") or {}).get("deploymentMode")
-    if known and mode_of(body) != known:
+    previous_mode = (before.get("status") or {}).get("deploymentMode")
+    if previous_mode and mode_of(body) != previous_mode:
         return (
-            f"update rejected: deploymentMode cannot be changed from '{known}' to '{mode_of(body)}'"
+            f"update rejected: deploymentMode cannot be changed from '{previous_mode}' to "
+            f"'{mode_of(body)}'"
         )
     old, new = predictor_of(before), predictor_of(body)
     if old.get("name") != new.get("name") and address_of(old) == address_of(new):
@@ -117,15 +119,15 @@ def _complaint(body: Object) -> str:
         )
     if model_of(predictor).get("name"):
         return "the 'name' field is not allowed in standard predictor"
-    most = predictor.get("maxReplicas") or 0
-    if 0 < most < _least(predictor):
+    max_replicas = predictor.get("maxReplicas") or 0
+    if 0 < max_replicas < _least(predictor):
         return "'MinReplicas' cannot be greater than MaxReplicas"
     return next(_complaints_of_canaries(body), "") if canaries_of(body) else ""
 
 
 def _least(predictor: Object) -> int:
-    found: int | None = predictor.get("minReplicas")
-    return 1 if found is None else found
+    replicas: int | None = predictor.get("minReplicas")
+    return 1 if replicas is None else replicas
 
 
 def _complaints_of_canaries(body: Object) -> Iterator[str]:
@@ -141,8 +143,8 @@ def _complaints_of_canaries(body: Object) -> Iterator[str]:
         if name == stable.get("name"):
             yield f'canary predictor.name "{name}" conflicts with stable predictor name'
         names.add(name)
-        yield from (f'canary "{name}" {each}' for each in _complaints_of_canary(canary, stable))
-    total = sum(each["trafficPercent"] for each in canaries_of(body))
+        yield from (f'canary "{name}" {error}' for error in _complaints_of_canary(canary, stable))
+    total = sum(entry["trafficPercent"] for entry in canaries_of(body))
     if total > _ALL:
         yield f"sum of canary trafficPercent values ({total}) must be <= 100"
 
@@ -152,19 +154,19 @@ def _complaints_of_canary(canary: Object, stable: Object) -> Iterator[str]:
     for field in _FIXED:
         if predictor.get(field):
             yield f"must not set {field} (canary uses fixed replicas)"
-    wanted, most = predictor.get("minReplicas"), _least(stable)
-    if wanted is not None and wanted > most:
-        yield f"minReplicas ({wanted}) must not exceed stable predictor minReplicas ({most})"
+    replicas, stable_replicas = predictor.get("minReplicas"), _least(stable)
+    if replicas is not None and replicas > stable_replicas:
+        yield f"minReplicas ({replicas}) must not exceed stable predictor minReplicas ({stable_replicas})"
 
 
-# Which runtime serves a model
+# Runtime selection
 
 
 @dataclass(frozen=True)
 class Unserved(Exception):
-    """The controller cannot make anything of a predictor.
+    """The controller cannot build a predictor.
 
-    ``reason`` and ``failure_message`` are what the service's ``modelStatus`` says of it, if anything.
+    ``reason`` and ``failure_message``, if set, appear in the service's ``modelStatus``.
     """
 
     message: str
@@ -177,47 +179,47 @@ LOADABLE = ("gs://", "s3://", "pvc://", "file://", "https://", "http://", "hdfs:
 
 
 def runtime_of(predictor: Object) -> str:
-    """Answer the name of the runtime that serves a predictor. Raise ``Unserved``."""
-    address = address_of(predictor)
-    if re.search(r"\w+?://", address) and not address.startswith(LOADABLE):
+    """Return the name of the runtime for a predictor, or raise ``InvalidPredictorError``."""
+    storage_uri = address_of(predictor)
+    if re.search(r"\w+?://", storage_uri) and not storage_uri.startswith(LOADABLE):
         raise Unserved(
             f"StorageURI not supported: storageUri, must be one of: [{', '.join(LOADABLE)}] or match "
             "https://{}.blob.core.windows.net/{}/{} or be an absolute or relative local path. StorageUri "
-            f"[{address}] is not supported"
+            f"[{storage_uri}] is not supported"
         )
     model = model_of(predictor)
-    wanted = (model.get("modelFormat") or {}).get("name") or ""
-    return _named(model, wanted) if model.get("runtime") else _chosen(model, wanted)
+    model_format = (model.get("modelFormat") or {}).get("name") or ""
+    return _named(model, model_format) if model.get("runtime") else _chosen(model, model_format)
 
 
-def _named(model: Object, wanted: str) -> str:
+def _named(model: Object, model_format: str) -> str:
     name, protocol = str(model["runtime"]), model.get("protocolVersion")
-    runtime = next((each for each in RUNTIMES if each.name == name), None)
+    runtime = next((runtime for runtime in RUNTIMES if runtime.name == name), None)
     if runtime is None:
         raise Unserved(
             f"No ServingRuntimes or ClusterServingRuntimes with the name: {name}",
             "RuntimeNotRecognized",
             "Waiting for runtime to become available",
         )
-    lacks = "protocol version" if protocol and protocol not in runtime.protocols else ""
-    lacks = lacks or ("" if wanted in runtime.formats else "framework/version")
-    if lacks:
+    unsupported = "protocol version" if protocol and protocol not in runtime.protocols else ""
+    unsupported = unsupported or ("" if model_format in runtime.formats else "framework/version")
+    if unsupported:
         raise Unserved(
-            f"specified runtime {name} does not support specified {lacks}",
+            f"specified runtime {name} does not support specified {unsupported}",
             "NoSupportingRuntime",
-            f"Specified runtime does not support specified {lacks}",
+            f"Specified runtime does not support specified {unsupported}",
         )
     return name
 
 
-def _chosen(model: Object, wanted: str) -> str:
-    """A model that names no protocol counts as one of the first (``ModelSpec.GetProtocol``)."""
-    protocol = model.get("protocolVersion") or ("v2" if wanted == "triton" else "v1")
+def _chosen(model: Object, model_format: str) -> str:
+    """Select a runtime automatically. The protocol defaults to v1, as in ``ModelSpec.GetProtocol``."""
+    protocol = model.get("protocolVersion") or ("v2" if model_format == "triton" else "v1")
     for runtime in RUNTIMES:
-        if wanted in runtime.formats and protocol in runtime.protocols:
+        if model_format in runtime.formats and protocol in runtime.protocols:
             return runtime.name
     raise Unserved(
-        f"no runtime found to support predictor with model type: {{{wanted} <nil>}}",
+        f"no runtime found to support predictor with model type: {{{model_format} <nil>}}",
         "NoSupportingRuntime",
         "No runtime found to support specified framework/version",
     )

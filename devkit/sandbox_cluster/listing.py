@@ -1,4 +1,4 @@
-"""Lists: selected, in pages, and consistent over the pages."""
+"""List requests, with selectors and consistent pagination."""
 
 import base64
 import json
@@ -15,11 +15,11 @@ Object = dict[str, Any]
 
 
 def selection(target: Target, query: Mapping[str, str]) -> Callable[[Object], bool]:
-    """Combine everything by which a request selects objects."""
+    """Return a predicate that combines a request's namespace, name and selectors."""
     labels = selectors.by_labels(query.get("labelSelector", ""))
     fields = selectors.by_fields(query.get("fieldSelector", ""), target.resource)
 
-    def selects(body: Object) -> bool:
+    def matches(body: Object) -> bool:
         metadata = body["metadata"]
         if target.namespace and metadata.get("namespace") != target.namespace:
             return False
@@ -27,18 +27,18 @@ def selection(target: Target, query: Mapping[str, str]) -> Callable[[Object], bo
             return False
         return labels(body) and fields(body)
 
-    return selects
+    return matches
 
 
 def listing(store: Store, target: Target, query: Mapping[str, str]) -> Object:
-    """Answer a list, or one page of it. Every page shows the moment of the first."""
-    selects = selection(target, query)
+    """Return a list or one page of it. All pages use the revision of the first page."""
+    matches = selection(target, query)
     revision, after = _starting_point(store, query)
     if revision == store.revision:
-        everything = store.all(target.resource, target.namespace)
+        objects = store.all(target.resource, target.namespace)
     else:
-        everything = store.all_at(target.resource, target.namespace, revision)
-    items = [each for each in everything if _place(each) > after and selects(each)]
+        objects = store.all_at(target.resource, target.namespace, revision)
+    items = [body for body in objects if _place(body) > after and matches(body)]
     metadata: Object = {"resourceVersion": str(revision)}
     limit = _number(query, "limit")
     if limit and len(items) > limit:
@@ -50,7 +50,7 @@ def listing(store: Store, target: Target, query: Mapping[str, str]) -> Object:
         "kind": f"{target.resource.kind}List",
         "apiVersion": target.resource.api_version,
         "metadata": metadata,
-        "items": [_item(target.resource, each) for each in items],
+        "items": [_item(target.resource, body) for body in items],
     }
 
 
@@ -59,7 +59,7 @@ def _place(body: Object) -> tuple[str, str]:
 
 
 def _item(resource: Resource, body: Object) -> Object:
-    """Items of a built-in list do not repeat their kind; custom resources do."""
+    """Return a list item. Built-in resources omit their kind, while custom resources keep it."""
     if resource.custom:
         return body
     return {name: value for name, value in body.items() if name not in {"kind", "apiVersion"}}
@@ -81,7 +81,7 @@ def _starting_point(store: Store, query: Mapping[str, str]) -> tuple[int, tuple[
 
 
 def read_revision(store: Store, query: Mapping[str, str]) -> int:
-    """Read ``resourceVersion``; zero for "any". Refuse one that is not there yet with 504."""
+    """Parse ``resourceVersion``, where 0 means any. Raise 504 if it is in the future."""
     revision = _number(query, "resourceVersion")
     if revision > store.revision:
         raise _too_large(revision, store.revision)
@@ -116,8 +116,8 @@ def _token(revision: int, last: tuple[str, str]) -> str:
 def _read_token(token: str) -> tuple[int, tuple[str, str]]:
     try:
         padded = token + "=" * (-len(token) % 4)
-        read = json.loads(base64.urlsafe_b64decode(padded))
-        namespace, name = read["start"]
-        return int(read["rv"]), (str(namespace), str(name))
+        payload = json.loads(base64.urlsafe_b64decode(padded))
+        namespace, name = payload["start"]
+        return int(payload["rv"]), (str(namespace), str(name))
     except (ValueError, KeyError, TypeError) as error:
         raise errors.bad_request("continue key is not valid") from error

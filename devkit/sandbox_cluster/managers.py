@@ -1,4 +1,4 @@
-"""Who owns which field: ``metadata.managedFields``, read, changed and written back."""
+"""Read, update and write field ownership in ``metadata.managedFields``."""
 
 from dataclasses import dataclass, field
 from typing import Any
@@ -14,25 +14,25 @@ UPDATE = "Update"
 
 @dataclass(frozen=True, order=True)
 class Manager:
-    """A name, how it writes, and through which subresource: each owns its own set."""
+    """A field manager. Each combination of name, operation and subresource owns its own fields."""
 
     operation: str
     name: str
     subresource: str = ""
 
     def spelled(self, api_version: str) -> str:
-        """Name a manager as a conflict's message does."""
-        words = f'"{self.name}"'
+        """Format the manager as conflict messages do."""
+        description = f'"{self.name}"'
         if self.subresource:
-            words += f' with subresource "{self.subresource}"'
+            description += f' with subresource "{self.subresource}"'
         if self.operation == UPDATE:
-            words += f" using {api_version}"
-        return words
+            description += f" using {api_version}"
+        return description
 
 
 @dataclass
 class Managers:
-    """Everybody who owns a field of one object."""
+    """The field managers of one object and the paths that each owns."""
 
     owned: dict[Manager, frozenset[Path]] = field(default_factory=dict)
     times: dict[Manager, str] = field(default_factory=dict)
@@ -43,71 +43,74 @@ class Managers:
         for entry in body["metadata"].get("managedFields") or []:
             if not entry:
                 continue
-            who = Manager(entry["operation"], entry["manager"], entry.get("subresource", ""))
-            managers.owned[who] = fieldsets.decode(entry.get("fieldsV1", {}))
-            managers.times[who] = entry.get("time", now())
+            manager = Manager(entry["operation"], entry["manager"], entry.get("subresource", ""))
+            managers.owned[manager] = fieldsets.decode(entry.get("fieldsV1", {}))
+            managers.times[manager] = entry.get("time", now())
         return managers
 
-    def set(self, who: Manager, paths: frozenset[Path]) -> None:
-        self.owned[who] = paths
-        self.times.setdefault(who, now())
+    def set(self, manager: Manager, paths: frozenset[Path]) -> None:
+        self.owned[manager] = paths
+        self.times.setdefault(manager, now())
 
-    def wrote(self, who: Manager) -> None:
-        """Note the time of a write, also of another value in the same field; what others take does not count.
+    def wrote(self, manager: Manager) -> None:
+        """Record the time of a write, even if only a value changed.
 
-        As ``managedfieldsupdater.go`` of k8s.io/apimachinery does.
+        Losing fields to another manager does not update the time. See ``managedfieldsupdater.go``
+        in k8s.io/apimachinery.
         """
-        self.times[who] = now()
+        self.times[manager] = now()
 
-    def take_from_others(self, who: Manager, paths: frozenset[Path]) -> None:
+    def take_from_others(self, manager: Manager, paths: frozenset[Path]) -> None:
         for other, owned in self.owned.items():
-            if other != who and owned & paths:
+            if other != manager and owned & paths:
                 self.set(other, owned - paths)
 
     def forget(self, paths: frozenset[Path]) -> None:
-        """Drop fields that no longer exist."""
-        for who, owned in self.owned.items():
+        """Remove fields that no longer exist from all managers."""
+        for manager, owned in self.owned.items():
             if owned & paths:
-                self.set(who, owned - paths)
+                self.set(manager, owned - paths)
 
-    def own(self, who: Manager, path: Path) -> bool:
-        """Say whether somebody other than ``who`` owns a path or anything beneath it."""
+    def own(self, manager: Manager, path: Path) -> bool:
+        """Return whether another manager owns ``path`` or any path under it."""
         length = len(path)
         return any(
             any(owned[:length] == path for owned in paths)
             for other, paths in self.owned.items()
-            if other != who
+            if other != manager
         )
 
     def write(self, body: Object, api_version: str) -> None:
-        """Put the entries into the object, Apply before Update, each by time and name."""
+        """Write the entries to the object, with Apply before Update and then by time and name."""
         body["metadata"]["managedFields"] = [
-            _entry(who, self.owned[who], api_version, self.times[who])
-            for who in sorted(self.owned, key=lambda who: (who.operation, self.times[who], who))
-            if self.owned[who]
+            _entry(manager, self.owned[manager], api_version, self.times[manager])
+            for manager in sorted(
+                self.owned, key=lambda manager: (manager.operation, self.times[manager], manager)
+            )
+            if self.owned[manager]
         ]
 
 
-def _entry(who: Manager, paths: frozenset[Path], api_version: str, time: str) -> Object:
+def _entry(manager: Manager, paths: frozenset[Path], api_version: str, time: str) -> Object:
     entry: Object = {
-        "manager": who.name,
-        "operation": who.operation,
+        "manager": manager.name,
+        "operation": manager.operation,
         "apiVersion": api_version,
         "time": time,
         "fieldsType": "FieldsV1",
         "fieldsV1": fieldsets.encode(paths),
     }
-    if who.subresource:
-        entry["subresource"] = who.subresource
+    if manager.subresource:
+        entry["subresource"] = manager.subresource
     return entry
 
 
 def after_update(
-    before: Object | None, after: Object, who: Manager, api_version: str, *, custom: bool
+    before: Object | None, after: Object, manager: Manager, api_version: str, *, custom: bool
 ) -> None:
-    """Give ``who`` the fields that a create, update or patch has changed.
+    """Give ``manager`` the fields that a create, update or patch changed.
 
-    Ownership moves silently on an update; only an apply asks first.
+    An update takes ownership silently. Only an apply reports conflicts.
     """
     managers = Managers() if before is None else Managers.of(_given(before, after))
     old = {} if before is None else fieldsets.flatten(before, custom=custom)
@@ -115,12 +118,12 @@ def after_update(
     changed = frozenset(path for path in new if path not in old or old[path] != new[path])
     managers.forget(frozenset(old) - frozenset(new))
     if changed:
-        managers.take_from_others(who, changed)
-        managers.set(who, managers.owned.get(who, frozenset()) | changed)
-        managers.wrote(who)
+        managers.take_from_others(manager, changed)
+        managers.set(manager, managers.owned.get(manager, frozenset()) | changed)
+        managers.wrote(manager)
     managers.write(after, api_version)
 
 
 def _given(before: Object, after: Object) -> Object:
-    """Choose the managers to go on from: an update may send an edited or emptied list."""
+    """Return the object whose managedFields to start from. An update may edit or clear the list."""
     return after if "managedFields" in after["metadata"] else before

@@ -1,4 +1,4 @@
-"""Objects as the API has them: plain JSON values."""
+"""Helpers for API objects, which are plain JSON values."""
 
 from typing import Any, TypeVar
 
@@ -6,7 +6,7 @@ Value = TypeVar("Value")
 
 
 def clone(value: Value) -> Value:
-    """Copy a JSON value deeply, several times as fast as ``copy.deepcopy``, which expects anything."""
+    """Deep-copy a JSON value. This is several times faster than ``copy.deepcopy``."""
     copied: Any = value
     if isinstance(value, dict):
         copied = {name: clone(inner) for name, inner in value.items()}

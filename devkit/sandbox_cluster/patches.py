@@ -14,7 +14,7 @@ _IGNORED = ("$setElementOrder/", "$retainKeys")
 
 
 def merge(live: Any, patch: Any) -> Any:
-    """Apply a JSON merge patch: maps merge, ``null`` removes, everything else replaces."""
+    """Apply a JSON merge patch: maps are merged, ``null`` deletes and other values replace."""
     if not isinstance(patch, dict):
         return clone(patch)
     merged = dict(live) if isinstance(live, dict) else {}
@@ -27,7 +27,7 @@ def merge(live: Any, patch: Any) -> Any:
 
 
 def strategic(live: Any, patch: Any) -> Any:
-    """Apply a strategic merge patch: as above, but lists with a merge key merge by it."""
+    """Apply a strategic merge patch, which also merges lists by their merge key."""
     if not isinstance(patch, dict):
         return clone(patch)
     if patch.get(_DIRECTIVE) == "replace":
@@ -44,7 +44,7 @@ def strategic(live: Any, patch: Any) -> Any:
 def _strategic_field(merged: Object, name: str, value: Any) -> None:
     if name.startswith(_DELETE_FROM_LIST):
         field = name.removeprefix(_DELETE_FROM_LIST)
-        merged[field] = [each for each in merged.get(field) or [] if each not in value]
+        merged[field] = [element for element in merged.get(field) or [] if element not in value]
     elif value is None:
         merged.pop(name, None)
     elif isinstance(value, list):
@@ -55,12 +55,12 @@ def _strategic_field(merged: Object, name: str, value: Any) -> None:
 
 def _strategic_list(live: list[Any], patch: list[Any], name: str) -> list[Any]:
     if name in schema.MERGED_SETS:
-        return [*live, *(each for each in patch if each not in live)]
+        return [*live, *(element for element in patch if element not in live)]
     key = schema.MERGE_KEYS.get(name)
     if key is None:
         return clone(patch)
-    if any(each == {_DIRECTIVE: "replace"} for each in patch):
-        return [clone(each) for each in patch if each != {_DIRECTIVE: "replace"}]
+    if any(element == {_DIRECTIVE: "replace"} for element in patch):
+        return [clone(element) for element in patch if element != {_DIRECTIVE: "replace"}]
     merged = list(live)
     for item in patch:
         if not isinstance(item, dict) or key not in item:
@@ -70,11 +70,11 @@ def _strategic_list(live: list[Any], patch: list[Any], name: str) -> list[Any]:
 
 
 def _merge_item(merged: list[Any], item: Object, key: str) -> None:
-    at = next((i for i, each in enumerate(merged) if each.get(key) == item[key]), None)
+    index = next((i for i, element in enumerate(merged) if element.get(key) == item[key]), None)
     if item.get(_DIRECTIVE) == "delete":
-        if at is not None:
-            del merged[at]
-    elif at is None:
+        if index is not None:
+            del merged[index]
+    elif index is None:
         merged.insert(0, strategic({}, item))
     else:
-        merged[at] = strategic(merged[at], item)
+        merged[index] = strategic(merged[index], item)

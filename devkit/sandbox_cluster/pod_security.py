@@ -1,7 +1,7 @@
-"""Pod Security admission: what a namespace's labels refuse to pods, and warn of in their owners' templates.
+"""Pod Security admission, which rejects pods and warns about workloads based on namespace labels.
 
-As ``k8s.io/pod-security-admission`` does: ``enforce`` strikes pods only, ``warn`` is as strict as ``enforce``
-unless it has a label of its own. Of the standards only what a container's security context can break is here.
+As in ``k8s.io/pod-security-admission``, ``enforce`` applies only to pods, and ``warn`` defaults to
+the ``enforce`` level. Only the checks on a container's security context are implemented.
 """
 
 from collections.abc import Callable, Iterator
@@ -13,34 +13,35 @@ _LEVELS = ("privileged", "baseline", "restricted")
 
 
 def refusal(namespace: Object, pod_spec: Object) -> str:
-    """Return why the namespace takes no such pod; empty if it does."""
+    """Return the reason why the namespace rejects the pod, or "" if it is allowed."""
     labels = namespace["metadata"].get("labels") or {}
     violations = _violations(labels.get(ENFORCE, "privileged"), pod_spec)
     return f"violates PodSecurity {violations}" if violations else ""
 
 
 def warning(namespace: Object, pod_spec: Object) -> str:
-    """Return what whoever writes a pod, or something that makes pods, is warned of."""
+    """Return the warning for a client that writes this pod spec, or "" if there is none."""
     labels = namespace["metadata"].get("labels") or {}
     violations = _violations(labels.get(WARN) or labels.get(ENFORCE, "privileged"), pod_spec)
     return f"would violate PodSecurity {violations}" if violations else ""
 
 
 def _violations(level: str, pod_spec: Object) -> str:
-    strict = _LEVELS.index(level)
-    found = [
-        f"{rule} ({'pod or ' if of_pod else ''}{_named(names)} {must})"
-        for at, rule, must, breaks, of_pod in _RULES
-        if strict >= _LEVELS.index(at) and (names := list(_breaking(pod_spec, breaks)))
+    strictness = _LEVELS.index(level)
+    violations = [
+        f"{rule} ({'pod or ' if applies_to_pod else ''}{_named(names)} {requirement})"
+        for rule_level, rule, requirement, is_violated, applies_to_pod in _RULES
+        if strictness >= _LEVELS.index(rule_level)
+        and (names := list(_breaking(pod_spec, is_violated)))
     ]
-    return f'"{level}:latest": {", ".join(found)}' if found else ""
+    return f'"{level}:latest": {", ".join(violations)}' if violations else ""
 
 
-def _breaking(pod_spec: Object, breaks: Callable[[Object, Object], bool]) -> Iterator[str]:
-    of_pod = pod_spec.get("securityContext") or {}
+def _breaking(pod_spec: Object, is_violated: Callable[[Object, Object], bool]) -> Iterator[str]:
+    pod_context = pod_spec.get("securityContext") or {}
     for kind in ("initContainers", "containers"):
         for container in pod_spec.get(kind) or []:
-            if breaks(container.get("securityContext") or {}, of_pod):
+            if is_violated(container.get("securityContext") or {}, pod_context):
                 yield container["name"]
 
 
@@ -49,8 +50,8 @@ def _named(names: list[str]) -> str:
     return f"containers {quoted}" if len(names) > 1 else f"container {quoted}"
 
 
-def _no_profile(own: Object, of_pod: Object) -> bool:
-    profile = own.get("seccompProfile") or of_pod.get("seccompProfile") or {}
+def _no_profile(context: Object, pod_context: Object) -> bool:
+    profile = context.get("seccompProfile") or pod_context.get("seccompProfile") or {}
     return profile.get("type") not in {"RuntimeDefault", "Localhost"}
 
 
@@ -59,28 +60,30 @@ _RULES: tuple[tuple[str, str, str, Callable[[Object, Object], bool], bool], ...]
         "baseline",
         "privileged",
         "must not set securityContext.privileged=true",
-        lambda own, _: own.get("privileged") is True,
+        lambda context, _: context.get("privileged") is True,
         False,
     ),
     (
         "restricted",
         "allowPrivilegeEscalation != false",
         "must set securityContext.allowPrivilegeEscalation=false",
-        lambda own, _: own.get("allowPrivilegeEscalation") is not False,
+        lambda context, _: context.get("allowPrivilegeEscalation") is not False,
         False,
     ),
     (
         "restricted",
         "unrestricted capabilities",
         'must set securityContext.capabilities.drop=["ALL"]',
-        lambda own, _: "ALL" not in ((own.get("capabilities") or {}).get("drop") or []),
+        lambda context, _: "ALL" not in ((context.get("capabilities") or {}).get("drop") or []),
         False,
     ),
     (
         "restricted",
         "runAsNonRoot != true",
         "must set securityContext.runAsNonRoot=true",
-        lambda own, of_pod: own.get("runAsNonRoot", of_pod.get("runAsNonRoot")) is not True,
+        lambda context, pod_context: (
+            context.get("runAsNonRoot", pod_context.get("runAsNonRoot")) is not True
+        ),
         True,
     ),
     (

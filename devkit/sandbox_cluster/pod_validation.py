@@ -1,4 +1,4 @@
-"""The rules for the JSON types of known fields, and for pods and their containers."""
+"""Validate the JSON types of known fields, and pod and container specs."""
 
 import json
 import re
@@ -69,14 +69,14 @@ _CONTAINER_TYPES: dict[str, type | tuple[type, ...]] = {
 _POD_SPECS = {
     "Pod": "spec",
     "CronJob": "spec.jobTemplate.spec.template.spec",
-    **{each.kind: "spec.template.spec" for each in MAKES_PODS},
+    **{resource.kind: "spec.template.spec" for resource in MAKES_PODS},
 }
 
 _NAME = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?"
 
 
 def _types_of(resource: Resource) -> dict[str, type | tuple[type, ...]]:
-    """Collect the paths with a fixed type; a custom resource has them for its metadata only."""
+    """Return the expected type of each known path. For custom resources, only metadata is typed."""
     if resource.custom:
         return {path: kind for path, kind in _TYPES.items() if path.startswith("metadata")}
     types = dict(_TYPES)
@@ -84,14 +84,16 @@ def _types_of(resource: Resource) -> dict[str, type | tuple[type, ...]]:
     if pod is not None:
         for kind in ("containers", "initContainers"):
             types[f"{pod}.{kind}"] = list
-            types |= {f"{pod}.{kind}.{name}": each for name, each in _CONTAINER_TYPES.items()}
+            types |= {
+                f"{pod}.{kind}.{name}": expected for name, expected in _CONTAINER_TYPES.items()
+            }
         types[f"{pod}.terminationGracePeriodSeconds"] = int
         types[f"{pod}.nodeName"] = str
     return types
 
 
 def check_types(resource: Resource, body: Object) -> None:
-    """Refuse a value of the wrong JSON type with 400, as decoding into the Go type does."""
+    """Raise 400 for a value of the wrong JSON type, as decoding into the Go type would."""
     types = _types_of(resource)
     _check_items(resource, body)
     for path, value in _walk(body, ""):
@@ -107,7 +109,7 @@ def check_types(resource: Resource, body: Object) -> None:
 
 
 def _check_items(resource: Resource, body: Object) -> None:
-    """Refuse a list map with items that are no objects, or whose keys are no plain values."""
+    """Reject list-map items that are not objects or whose keys are not scalars."""
     for names, value in _lists(body, ()):
         kind, keys = schema.list_kind(names, custom=resource.custom)
         for item in value if kind != schema.ATOMIC else []:
@@ -121,14 +123,14 @@ def _check_items(resource: Resource, body: Object) -> None:
 
 
 def _keys_of(item: Any, keys: tuple[str, ...]) -> Any:
-    """Answer a key that is no plain value, or the item that is no object, or nothing wrong."""
+    """Return a non-scalar key, or a non-object item in a list, or None if the item is valid."""
     if not isinstance(item, dict):
         return [item]
     return next((item[key] for key in keys if isinstance(item.get(key), dict | list)), None)
 
 
 def _is(value: Any, kind: type | tuple[type, ...]) -> bool:
-    """``True`` is an int to Python, but not to JSON."""
+    """Check a value's JSON type. Python treats ``True`` as an int, but JSON does not."""
     if isinstance(value, bool):
         return kind is bool
     return isinstance(value, kind)
@@ -139,24 +141,24 @@ _FREE_KEYS = ("labels", "annotations", "matchLabels")
 
 def _walk(value: Any, path: str) -> Iterator[tuple[str, Any]]:
     if isinstance(value, dict):
-        free = path.rpartition(".")[2] in _FREE_KEYS
+        is_free_form = path.rpartition(".")[2] in _FREE_KEYS
         for name, inner in value.items():
-            at = f"{path}.{'*' if free else name}".lstrip(".")
-            yield at, inner
-            yield from _walk(inner, at)
+            field_path = f"{path}.{'*' if is_free_form else name}".lstrip(".")
+            yield field_path, inner
+            yield from _walk(inner, field_path)
     elif isinstance(value, list):
         for inner in value:
             yield from _walk(inner, path)
 
 
 def check_typed_patch(resource: Resource, body: Object) -> None:
-    """Refuse an apply that names an item of a list map twice, or with fields that nobody declared.
+    """Reject an apply with duplicate list-map keys or undeclared fields.
 
-    The real server answers 500.
+    The real server returns 500 for these errors.
     """
-    strange = crds.undeclared(resource.plural, body) if resource.custom else ""
-    if strange:
-        raise _untyped(resource, body, strange)
+    undeclared = crds.undeclared(resource.plural, body) if resource.custom else ""
+    if undeclared:
+        raise _untyped(resource, body, undeclared)
     for names, value in _lists(body, ()):
         kind, keys = schema.list_kind(names, custom=resource.custom)
         if kind != schema.MAP:
@@ -166,8 +168,12 @@ def check_typed_patch(resource: Resource, body: Object) -> None:
         for item in value:
             key = schema.item_key(item, keys)
             if key in seen:
-                spelled = ",".join(f"{name}={json.dumps(each)}" for name, each in key)
-                raise _untyped(resource, body, f"{path}: duplicate entries for key [{spelled}]")
+                formatted_key = ",".join(
+                    f"{name}={json.dumps(key_value)}" for name, key_value in key
+                )
+                raise _untyped(
+                    resource, body, f"{path}: duplicate entries for key [{formatted_key}]"
+                )
             seen.add(key)
 
 
@@ -183,32 +189,32 @@ def _lists(value: Any, names: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...]
 
 def _untyped(resource: Resource, body: Object, detail: str) -> StatusError:
     metadata = body["metadata"]
-    where = f"{metadata.get('namespace', '')}/{metadata['name']}"
+    object_name = f"{metadata.get('namespace', '')}/{metadata['name']}"
     return StatusError(
         500,
         "",
-        f"failed to create typed patch object ({where}; {resource.api_version}, "
+        f"failed to create typed patch object ({object_name}; {resource.api_version}, "
         f"Kind={resource.kind}): {detail}",
     )
 
 
-def check_pod_spec(spec: Object, at: str) -> list[Cause]:
+def check_pod_spec(spec: Object, field_path: str) -> list[Cause]:
     causes: list[Cause] = []
     containers = spec.get("containers") or []
     if not containers:
-        causes.append(Cause("FieldValueRequired", "Required value", f"{at}.containers"))
+        causes.append(Cause("FieldValueRequired", "Required value", f"{field_path}.containers"))
     seen: set[str] = set()
     for kind in ("initContainers", "containers"):
         for index, container in enumerate(spec.get(kind) or []):
-            causes += _check_container(container, f"{at}.{kind}[{index}]", seen)
+            causes += _check_container(container, f"{field_path}.{kind}[{index}]", seen)
     return causes
 
 
-def _check_container(container: Object, at: str, seen: set[str]) -> list[Cause]:
+def _check_container(container: Object, field_path: str, seen: set[str]) -> list[Cause]:
     causes = []
     name = container.get("name") or ""
     if not name:
-        causes.append(Cause("FieldValueRequired", "Required value", f"{at}.name"))
+        causes.append(Cause("FieldValueRequired", "Required value", f"{field_path}.name"))
     elif not re.fullmatch(_NAME, name):
         rule = "a lowercase RFC 1123 label must consist of lower case alphanumeric characters or"
         message = (
@@ -216,27 +222,29 @@ def _check_container(container: Object, at: str, seen: set[str]) -> list[Cause]:
             "character (e.g. 'my-name',  or '123-abc', regex used for validation is "
             f"'{_NAME}')"
         )
-        causes.append(Cause("FieldValueInvalid", message, f"{at}.name"))
+        causes.append(Cause("FieldValueInvalid", message, f"{field_path}.name"))
     elif name in seen:
-        causes.append(Cause("FieldValueDuplicate", f'Duplicate value: "{name}"', f"{at}.name"))
+        causes.append(
+            Cause("FieldValueDuplicate", f'Duplicate value: "{name}"', f"{field_path}.name")
+        )
     seen.add(name)
     image = container.get("image") or ""
     if not image:
-        causes.append(Cause("FieldValueRequired", "Required value", f"{at}.image"))
+        causes.append(Cause("FieldValueRequired", "Required value", f"{field_path}.image"))
     elif image != image.strip():
         message = f'Invalid value: "{image}": must not have leading or trailing whitespace'
-        causes.append(Cause("FieldValueInvalid", message, f"{at}.image"))
+        causes.append(Cause("FieldValueInvalid", message, f"{field_path}.image"))
     for index, port in enumerate(container.get("ports") or []):
         number = port.get("containerPort")
         if number is None or not 0 < number < 65_536:  # noqa: PLR2004 -- the range of TCP ports
             message = f"Invalid value: {number or 0}: must be between 1 and 65535, inclusive"
-            field = f"{at}.ports[{index}].containerPort"
+            field = f"{field_path}.ports[{index}].containerPort"
             causes.append(Cause("FieldValueInvalid", message, field))
     return causes
 
 
 def fixed(pod: Object) -> Object:
-    """Answer the part of a pod's spec that may never change."""
+    """Return the immutable part of a pod's spec."""
     spec = clone(pod.get("spec") or {})
     for name in ("activeDeadlineSeconds", "tolerations", "terminationGracePeriodSeconds"):
         spec.pop(name, None)

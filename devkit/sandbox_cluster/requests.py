@@ -1,4 +1,4 @@
-"""What a request is about: its path taken apart, its options and its body checked."""
+"""Parse and validate a request's path, options and body."""
 
 import json
 from collections.abc import Mapping
@@ -14,7 +14,7 @@ Object = dict[str, Any]
 
 @dataclass(frozen=True)
 class Target:
-    """What a path names: a kind, and maybe a namespace, an object and a subresource of it."""
+    """The resource, and optionally the namespace, object and subresource, that a path refers to."""
 
     resource: Resource
     namespace: str = ""
@@ -23,7 +23,7 @@ class Target:
 
 
 def read_path(path: str) -> Target:
-    """Take ``/apis/apps/v1/namespaces/shop/deployments/api/status`` apart. Raise 404."""
+    """Parse a path such as ``/apis/apps/v1/namespaces/shop/deployments/api/status``, or raise 404."""
     parts = [part for part in path.split("/") if part]
     if parts[:1] == ["api"]:
         group, parts = "", parts[1:]
@@ -35,8 +35,8 @@ def read_path(path: str) -> Target:
         raise errors.no_such_path()
     version, *rest = parts
     namespace = ""
-    is_inside = len(rest) > 2 and rest[0] == "namespaces" and rest[2] != "status"  # noqa: PLR2004 -- namespaces, its name, and what is in it
-    if is_inside:
+    is_namespaced = len(rest) > 2 and rest[0] == "namespaces" and rest[2] != "status"  # noqa: PLR2004 -- namespaces/{name}/{resource}
+    if is_namespaced:
         namespace, rest = rest[1], rest[2:]
     return _target(group, version, namespace, rest)
 
@@ -57,7 +57,7 @@ def _target(group: str, version: str, namespace: str, rest: list[str]) -> Target
 
 @dataclass(frozen=True)
 class Options:
-    """The query options of a write."""
+    """The query options of a write request."""
 
     manager: str
     dry_run: bool = False
@@ -65,7 +65,7 @@ class Options:
 
 
 def read_options(query: Mapping[str, str], user_agent: str, *, apply: bool = False) -> Options:
-    """Read the options; without ``fieldManager`` the user agent names who writes."""
+    """Parse the write options. The field manager defaults to the user agent."""
     dry_run = query.get("dryRun", "")
     if dry_run not in {"", "All"}:
         raise _bad_option(
@@ -102,17 +102,17 @@ def read_json(raw: bytes) -> Any:
 
 
 def read_body(target: Target, raw: bytes, *, apply: bool = False) -> Object:
-    """Read an object that a path is about: its kind, name and namespace must be the path's.
+    """Parse a request body, whose kind, name and namespace must match the path.
 
-    A built-in kind may be left out where the path says it, but not in an apply.
+    A built-in resource may omit its kind, except in an apply.
     """
     body = read_json(raw)
     if not isinstance(body, dict):
         raise errors.bad_request("the object provided is unrecognized (must be of type Object)")
     resource = target.resource
-    is_said = apply or resource.custom
-    kind = body.setdefault("kind", "" if is_said else resource.kind)
-    version = body.setdefault("apiVersion", "" if is_said else resource.api_version)
+    requires_kind = apply or resource.custom
+    kind = body.setdefault("kind", "" if requires_kind else resource.kind)
+    version = body.setdefault("apiVersion", "" if requires_kind else resource.api_version)
     if not kind:
         raise errors.bad_request(f"Object 'Kind' is missing in '{raw.decode()[:200]}'")
     if version != resource.api_version:
@@ -130,7 +130,7 @@ def read_body(target: Target, raw: bytes, *, apply: bool = False) -> Object:
 
 
 def name_it(target: Target, body: Object) -> None:
-    """Give a body the path's name and namespace, or refuse its own."""
+    """Set the body's name and namespace from the path, or raise 400 if they differ."""
     metadata = body.setdefault("metadata", {})
     if not isinstance(metadata, dict):
         raise errors.bad_request("metadata must be an object")

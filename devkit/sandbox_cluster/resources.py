@@ -1,6 +1,6 @@
-"""The kinds of object that the cluster knows, and how they are discovered.
+"""The resource types that the cluster serves, and their API discovery documents.
 
-A custom resource is one more entry of the table, as KServe's InferenceService is.
+To add a custom resource, add an entry like the one for KServe's InferenceService.
 """
 
 from dataclasses import dataclass, field
@@ -11,7 +11,7 @@ VERBS = ["create", "delete", "deletecollection", "get", "list", "patch", "update
 
 @dataclass(frozen=True)
 class Resource:
-    """One kind: where it lives in the API and what may be asked about it."""
+    """A resource type: its API group, version, names and capabilities."""
 
     group: str
     version: str
@@ -20,9 +20,9 @@ class Resource:
     namespaced: bool = True
     has_status: bool = False
     custom: bool = False
-    """Whether it comes from a CustomResourceDefinition (no strategic merge patch)."""
+    """Whether a CustomResourceDefinition defines it, which rules out strategic merge patches."""
     selectable: tuple[str, ...] = ()
-    """Fields a field selector may use, beside metadata.name and metadata.namespace."""
+    """The fields that a field selector can use, besides metadata.name and metadata.namespace."""
     short_names: tuple[str, ...] = ()
     categories: tuple[str, ...] = field(default=())
 
@@ -32,7 +32,7 @@ class Resource:
 
     @property
     def qualified(self) -> str:
-        """``deployments.apps``, as the messages of the API server name a resource."""
+        """The name that API server messages use, such as ``deployments.apps``."""
         return f"{self.plural}.{self.group}" if self.group else self.plural
 
     @property
@@ -40,7 +40,7 @@ class Resource:
         return f"{self.group}/{self.plural}"
 
     def discovered(self) -> list[dict[str, Any]]:
-        """Answer the entries of this kind in the group's ``APIResourceList``."""
+        """Return this resource's entries for its group's ``APIResourceList``."""
         entry: dict[str, Any] = {
             "name": self.plural,
             "singularName": self.kind.lower(),
@@ -145,7 +145,7 @@ CRON_JOB = Resource(
 ROLLOUT = Resource(
     "argoproj.io", "v1alpha1", "Rollout", "rollouts", has_status=True, short_names=("ro",)
 )
-"""Its definition marks the lists in its pod template as the built-in kinds do, so it merges like these."""
+"""Not marked as custom, because its CRD merges pod template lists as built-in resources do."""
 INFERENCE_SERVICE = Resource(
     "serving.kserve.io",
     "v1beta1",
@@ -181,24 +181,26 @@ RESOURCES = (
 )
 
 MAKES_PODS = frozenset({DEPLOYMENT, REPLICA_SET, STATEFUL_SET, DAEMON_SET, ROLLOUT})
-"""Kinds with a selector and a pod template in their spec."""
+"""Resources whose spec has a selector and a pod template."""
 
 
 BY_KEY = {resource.key: resource for resource in RESOURCES}
 
 
 def find(group: str, version: str, plural: str) -> Resource | None:
-    """Find the kind that a path names; ``None`` if the cluster does not have it."""
+    """Return the resource for a path, or ``None`` if the cluster does not serve it."""
     resource = BY_KEY.get(f"{group}/{plural}")
     return resource if resource is not None and resource.version == version else None
 
 
 def resource_list(group: str, version: str) -> dict[str, Any] | None:
-    """Answer ``GET /api/v1`` or ``GET /apis/{group}/{version}``."""
-    known = [each for each in RESOURCES if (each.group, each.version) == (group, version)]
-    if not known and group != "authorization.k8s.io":
+    """Return the response to ``GET /api/v1`` or ``GET /apis/{group}/{version}``."""
+    matching = [
+        resource for resource in RESOURCES if (resource.group, resource.version) == (group, version)
+    ]
+    if not matching and group != "authorization.k8s.io":
         return None
-    entries = [entry for each in known for entry in each.discovered()]
+    entries = [entry for resource in matching for entry in resource.discovered()]
     if group == "authorization.k8s.io":
         entries = [
             {
@@ -218,8 +220,8 @@ def resource_list(group: str, version: str) -> dict[str, Any] | None:
 
 
 def group_list() -> dict[str, Any]:
-    """Answer ``GET /apis``."""
-    versions = {each.group: each.version for each in RESOURCES if each.group}
+    """Return the response to ``GET /apis``."""
+    versions = {resource.group: resource.version for resource in RESOURCES if resource.group}
     versions["authorization.k8s.io"] = "v1"
     return {
         "kind": "APIGroupList",
@@ -229,5 +231,5 @@ def group_list() -> dict[str, Any]:
 
 
 def api_group(group: str, version: str) -> dict[str, Any]:
-    offered = {"groupVersion": f"{group}/{version}", "version": version}
-    return {"name": group, "versions": [offered], "preferredVersion": offered}
+    group_version = {"groupVersion": f"{group}/{version}", "version": version}
+    return {"name": group, "versions": [group_version], "preferredVersion": group_version}

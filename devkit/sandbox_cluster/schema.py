@@ -1,7 +1,8 @@
-"""Which lists are maps in disguise, and which maps are one value: how the API's types merge.
+"""Merge semantics of API fields: which lists are keyed maps and which maps are atomic.
 
-From the ``x-kubernetes-list-type``, ``x-kubernetes-list-map-keys`` and ``x-kubernetes-map-type``
-marks of the published OpenAPI document. Within the kinds served here a field's own name decides.
+Taken from the ``x-kubernetes-list-type``, ``x-kubernetes-list-map-keys`` and
+``x-kubernetes-map-type`` markers in the published OpenAPI document. For the resources served here,
+the field name alone determines the behavior.
 """
 
 from typing import Any
@@ -25,7 +26,7 @@ _LIST_KEYS: dict[str, tuple[str, ...]] = {
     "volumes": ("name",),
 }
 _KEY_DEFAULTS = {"protocol": "TCP", "containerPort": 0}
-"""Of the other keys it is the empty string."""
+"""Default values of list keys. Other keys default to the empty string."""
 
 _ATOMIC_MAPS = frozenset(
     {
@@ -40,15 +41,15 @@ _ATOMIC_MAPS = frozenset(
 )
 
 MERGE_KEYS = {name: keys[0] for name, keys in _LIST_KEYS.items()} | {"ownerReferences": "uid"}
-"""The (single) merge keys of strategic merge patch."""
+"""The single merge key of each list in a strategic merge patch."""
 
 MERGED_SETS = frozenset({"finalizers"})
 
 
 def list_kind(names: tuple[str, ...], *, custom: bool) -> tuple[str, tuple[str, ...]]:
-    """Say how the list at a path of field names merges: atomic, a set, or a map with which keys.
+    """Return the merge type (atomic, set or map) and keys of the list at a field path.
 
-    A custom resource without a schema has atomic lists, but for its metadata.
+    In a custom resource, all lists outside the metadata are atomic.
     """
     if names == ("metadata", "finalizers"):
         return SET, ()
@@ -65,5 +66,5 @@ def is_atomic_map(names: tuple[str, ...], *, custom: bool) -> bool:
 
 
 def item_key(item: Any, keys: tuple[str, ...]) -> tuple[tuple[str, Any], ...]:
-    """Name an item of a list map by its keys, sorted, with the API's defaults filled in."""
+    """Return the sorted key fields that identify a list-map item, with API defaults applied."""
     return tuple((key, item.get(key, _KEY_DEFAULTS.get(key, ""))) for key in sorted(keys))

@@ -1,4 +1,4 @@
-"""Label and field selectors, as list and watch take them."""
+"""Label and field selectors for list and watch requests."""
 
 import re
 from collections.abc import Callable
@@ -16,7 +16,7 @@ _EXISTS = re.compile(r"^(?P<not>!?)\s*(?P<key>[^\s=!,()]+)$")
 
 
 def by_labels(selector: str) -> Matches:
-    """Read ``a=b,c!=d,e in (f,g),h,!i``. Raise 400 for what is no selector."""
+    """Parse a label selector such as ``a=b,c!=d,e in (f,g),h,!i``. Raise 400 if it is invalid."""
     terms = [_label_term(term) for term in _split(selector)]
 
     def matches(body: Object) -> bool:
@@ -33,45 +33,45 @@ def _split(selector: str) -> list[str]:
 
 
 def _label_term(term: str) -> Callable[[dict[str, str]], bool]:
-    if found := _SET.match(term):
-        key, values = found["key"], {value.strip() for value in found["values"].split(",")}
-        if found["op"] == "in":
+    if match := _SET.match(term):
+        key, values = match["key"], {value.strip() for value in match["values"].split(",")}
+        if match["op"] == "in":
             return lambda labels: key in labels and labels[key] in values
         return lambda labels: labels.get(key) not in values
-    if found := _EQUAL.match(term):
-        key, value = found["key"], found["value"]
-        if found["op"] == "!=":
+    if match := _EQUAL.match(term):
+        key, value = match["key"], match["value"]
+        if match["op"] == "!=":
             return lambda labels: labels.get(key) != value
         return lambda labels: labels.get(key) == value
-    if found := _EXISTS.match(term):
-        key, wanted = found["key"], not found["not"]
-        return lambda labels: (key in labels) is wanted
+    if match := _EXISTS.match(term):
+        key, must_exist = match["key"], not match["not"]
+        return lambda labels: (key in labels) is must_exist
     raise bad_request(f"unable to parse requirement: found '{term}', expected: identifier")
 
 
 def by_fields(selector: str, resource: Resource) -> Matches:
-    """Read ``metadata.name=x,status.phase!=Running``; a kind allows only some fields."""
+    """Parse a field selector such as ``status.phase!=Running``. Each resource allows only some fields."""
     terms = [_field_term(term, resource) for term in selector.split(",") if term]
     return lambda body: all(term(body) for term in terms)
 
 
 def _field_term(term: str, resource: Resource) -> Matches:
-    found = _EQUAL.match(term.strip())
-    if found is None:
+    match = _EQUAL.match(term.strip())
+    if match is None:
         raise bad_request(f"invalid field selector: '{term}'; can't understand '{term}'")
-    path, value = found["key"], found["value"]
+    path, value = match["key"], match["value"]
     allowed = {"metadata.name", *resource.selectable}
     if resource.namespaced:
         allowed.add("metadata.namespace")
     if path not in allowed:
         raise bad_request(f'field label not supported: "{path}"')
-    if found["op"] == "!=":
+    if match["op"] == "!=":
         return lambda body: field_value(body, path) != value
     return lambda body: field_value(body, path) == value
 
 
 def field_value(body: Object, path: str) -> str:
-    """Read a field by its dotted path; what is absent is the empty string."""
+    """Return the field at a dotted path, or "" if it is missing."""
     value: Any = body
     for name in path.split("."):
         value = value.get(name) if isinstance(value, dict) else None
@@ -79,14 +79,14 @@ def field_value(body: Object, path: str) -> str:
 
 
 def by_selector(selector: Object) -> Matches:
-    """Match a workload's ``spec.selector``: ``matchLabels`` and ``matchExpressions``."""
-    wanted = selector.get("matchLabels") or {}
-    terms = [_expression(each) for each in selector.get("matchExpressions") or []]
+    """Return a predicate for a workload's ``spec.selector``: ``matchLabels`` and ``matchExpressions``."""
+    match_labels = selector.get("matchLabels") or {}
+    terms = [_expression(expression) for expression in selector.get("matchExpressions") or []]
 
     def matches(body: Object) -> bool:
         labels = body["metadata"].get("labels") or {}
-        same = all(labels.get(key) == value for key, value in wanted.items())
-        return same and all(term(labels) for term in terms)
+        labels_match = all(labels.get(key) == value for key, value in match_labels.items())
+        return labels_match and all(term(labels) for term in terms)
 
     return matches
 

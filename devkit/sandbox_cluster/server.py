@@ -1,4 +1,4 @@
-"""The running server: uvicorn, the controllers beside it, the state file under it."""
+"""Run the sandbox cluster: uvicorn, the controllers and the state file."""
 
 import asyncio
 import contextlib
@@ -19,14 +19,14 @@ from devkit.sandbox_cluster.resources import NAMESPACE
 from devkit.sandbox_cluster.snapshot import Snapshot
 
 NAMESPACES = ("default", "kube-system", "kube-public", "kube-node-lease")
-"""What every new cluster has."""
+"""The namespaces that every new cluster has."""
 GRACE = 1
-"""How long open watches may hold up the end of the server. Seconds."""
+"""How long open watches can delay a shutdown."""
 
 
 @dataclass(frozen=True)
 class Settings:
-    """How the server is started."""
+    """Server options."""
 
     host: str = "127.0.0.1"
     port: int = 0
@@ -38,9 +38,9 @@ class Settings:
 
 
 class _Serving(uvicorn.Server):
-    """A uvicorn that says when it answers, and leaves signals to whoever started it.
+    """A uvicorn server that reports when it is ready and leaves signal handling to its caller.
 
-    Its own handlers raise a signal again before the state is saved.
+    uvicorn's own handlers would re-raise the signal before the state is saved.
     """
 
     ready: Callable[[], None]
@@ -56,7 +56,7 @@ class _Serving(uvicorn.Server):
 
     async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
         await super().shutdown(sockets)
-        # What still hangs after the grace is cut off, and gets a moment to be closed.
+        # Abort the connections still open after the grace period, and give them time to close.
         for connection in list(self.server_state.connections):
             transport: Any = connection.transport
             if transport is not None:
@@ -65,7 +65,7 @@ class _Serving(uvicorn.Server):
 
 
 class Server:
-    """One sandbox cluster. ``run`` serves until ``stop`` is called from any thread."""
+    """A sandbox cluster server. ``run`` serves until ``stop`` is called from any thread."""
 
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
@@ -97,20 +97,20 @@ class Server:
         return f"{scheme}://{f'[{host}]' if ':' in host else host}:{port}"
 
     async def run(self, ready: Callable[[str], None]) -> None:
-        """Serve; ``ready`` gets the URL when requests are answered."""
+        """Serve requests. ``ready`` is called with the URL once the server accepts them."""
         async with self._controllers():
             self._uvicorn.ready = partial(ready, self.url)
             await self._uvicorn.serve([self.socket])
 
     @asynccontextmanager
     async def _controllers(self) -> AsyncIterator[None]:
-        running = asyncio.create_task(Controllers(self.cluster).run(self.snapshot))
+        task = asyncio.create_task(Controllers(self.cluster).run(self.snapshot))
         try:
             yield
         finally:
-            running.cancel()
+            task.cancel()
             with contextlib.suppress(asyncio.CancelledError):
-                await running
+                await task
             self.snapshot.keep_now()
 
     def stop(self) -> None:
@@ -119,13 +119,13 @@ class Server:
 
 def _bind(host: str, port: int) -> socket.socket:
     family = socket.AF_INET6 if ":" in host else socket.AF_INET
-    # Named as TCP, or asyncio leaves Nagle's algorithm on and every answer is 40 ms late.
-    bound = socket.socket(family, socket.SOCK_STREAM, socket.IPPROTO_TCP)
+    # Without IPPROTO_TCP, asyncio leaves Nagle's algorithm on, which delays responses by 40 ms.
+    listener = socket.socket(family, socket.SOCK_STREAM, socket.IPPROTO_TCP)
     try:
-        bound.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        bound.bind((host, port))
-        bound.listen(128)
+        listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        listener.bind((host, port))
+        listener.listen(128)
     except OSError:
-        bound.close()
+        listener.close()
         raise
-    return bound
+    return listener

@@ -1,7 +1,7 @@
-"""The store on disk: a file that is replaced whole, so that ``kill -9`` leaves old or new.
+"""Save the store to a file that is replaced atomically, so ``kill -9`` cannot corrupt it.
 
-A write to the API is answered after its revision is on disk, as etcd does it. Writes that come
-together share one file: the next save takes whatever has arrived while the last one was written.
+As with etcd, the API responds to a write only after its revision is on disk. Concurrent writes are
+batched: each save includes all writes that arrived during the previous save.
 """
 
 import asyncio
@@ -16,11 +16,11 @@ FORMAT = 1
 
 
 class SnapshotUnreadable(Exception):
-    """The state file is not one of ours; the sentence says what to do."""
+    """The state file is invalid or has an unsupported format."""
 
 
 class Snapshot:
-    """Keeps one file in step with a store. Without a path it keeps nothing and costs nothing."""
+    """Keeps a file in sync with a store. Does nothing if there is no path."""
 
     def __init__(self, store: Store, path: Path | None) -> None:
         self._store = store
@@ -29,7 +29,7 @@ class Snapshot:
         self._saving = asyncio.Lock()
 
     def load(self) -> None:
-        """Fill the store from the file, if there is one. Raise ``SnapshotUnreadable``."""
+        """Load the store from the file if it exists. Raise ``InvalidSnapshotError`` if it is invalid."""
         if self._path is None or not self._path.exists():
             return
         try:
@@ -37,28 +37,28 @@ class Snapshot:
             if state["format"] != FORMAT:
                 raise SnapshotUnreadable(f"{self._path} has format {state['format']}, not {FORMAT}")
             objects = {
-                kind: {_key(each): each for each in listed}
-                for kind, listed in state["objects"].items()
+                kind: {_key(body): body for body in bodies}
+                for kind, bodies in state["objects"].items()
             }
         except (ValueError, KeyError, TypeError) as error:
             raise SnapshotUnreadable(
-                f"{self._path} is no sandbox cluster state ({error}); "
-                "move it away to start with an empty cluster"
+                f"{self._path} is not a valid sandbox cluster state file ({error}). Move or "
+                "delete it to start with an empty cluster."
             ) from error
         self._store.objects = objects
         self._store.index()
         self._store.revision = int(state["revision"])
-        # The history is not kept: whoever watched before the restart must list again.
+        # History is not saved, so watchers must list again after a restart.
         self._store.compact()
         self._saved = self._store.revision
 
     async def keep(self) -> None:
-        """Return when everything written so far is on disk."""
-        wanted = self._store.revision
-        if self._path is None or self._saved >= wanted:
+        """Wait until all writes so far are on disk."""
+        target_revision = self._store.revision
+        if self._path is None or self._saved >= target_revision:
             return
         async with self._saving:
-            if self._saved >= wanted:
+            if self._saved >= target_revision:
                 return
             revision = self._store.revision
             state = json.dumps(self._as_json())
@@ -66,13 +66,13 @@ class Snapshot:
             self._saved = revision
 
     def keep_now(self) -> None:
-        """Save without an event loop, at the end."""
+        """Save synchronously, for use at startup and shutdown."""
         if self._path is not None and self._saved < self._store.revision:
             _replace(self._path, json.dumps(self._as_json()))
             self._saved = self._store.revision
 
     def _as_json(self) -> dict[str, Any]:
-        objects = {kind: list(kept.values()) for kind, kept in self._store.objects.items()}
+        objects = {kind: list(by_key.values()) for kind, by_key in self._store.objects.items()}
         return {"format": FORMAT, "revision": self._store.revision, "objects": objects}
 
 

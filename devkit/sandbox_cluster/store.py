@@ -1,7 +1,7 @@
-"""Every object of the cluster, under one revision counter, with the history that watches read.
+"""In-memory object store with one revision counter and a change history for watches.
 
-Stored objects are never changed in place: a write replaces the object, so that a reader, a watch
-and the history may share it. All of it runs on one event loop; nothing here needs a lock.
+Stored objects are never modified in place. A write replaces the object, so readers, watches and the
+history can share it. All access happens on one event loop, so no locks are needed.
 """
 
 import asyncio
@@ -19,17 +19,17 @@ from devkit.sandbox_cluster.resources import Resource
 
 Object = dict[str, Any]
 Key = tuple[str, str]
-"""Namespace (empty for cluster-wide kinds) and name."""
+"""Namespace (empty for cluster-scoped resources) and name."""
 Place = tuple[str, Key]
-"""The key of a resource, and that of an object."""
+"""Resource key and object key."""
 
 HISTORY = 5_000
-"""How many changes a watch can go back; a real cluster compacts after five minutes."""
+"""Number of changes kept for watches. A real cluster compacts its history after five minutes."""
 
 
 @dataclass(frozen=True)
 class Change:
-    """One write: ``ADDED``, ``MODIFIED`` or ``DELETED``, the object after it and before it."""
+    """An ``ADDED``, ``MODIFIED`` or ``DELETED`` change, with the object before and after it."""
 
     revision: int
     type: str
@@ -40,21 +40,21 @@ class Change:
 
 
 def now() -> str:
-    """The time as objects carry it: UTC, whole seconds."""
+    """Return the current time in the API's format: UTC, in whole seconds."""
     return datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 def owner_uids(body: Object) -> list[str]:
-    return [each["uid"] for each in body["metadata"].get("ownerReferences") or []]
+    return [reference["uid"] for reference in body["metadata"].get("ownerReferences") or []]
 
 
 class Store:
-    """The objects and their history."""
+    """The cluster's objects and their change history."""
 
     def __init__(self, *, history: int = HISTORY) -> None:
         self.revision = 1
         self.compacted = 1
-        """A watch from an earlier revision than this is refused with 410."""
+        """A watch that starts before this revision fails with 410."""
         self.objects: dict[str, dict[Key, Object]] = {}
         self.changes: deque[Change] = deque()
         self._history = history
@@ -68,46 +68,46 @@ class Store:
         return self.objects.get(resource.key, {}).get((namespace, name))
 
     def get(self, resource: Resource, namespace: str, name: str) -> Object:
-        found = self.find(resource, namespace, name)
-        if found is None:
+        body = self.find(resource, namespace, name)
+        if body is None:
             raise errors.not_found(resource, name)
-        return found
+        return body
 
     def all(self, resource: Resource, namespace: str = "") -> list[Object]:
-        """List a kind in the order of the keys; every namespace if none is named."""
-        kept = self.objects.get(resource.key, {})
-        return [kept[key] for key in sorted(kept) if namespace in {"", key[0]}]
+        """Return a resource's objects in key order, from all namespaces if none is given."""
+        by_key = self.objects.get(resource.key, {})
+        return [by_key[key] for key in sorted(by_key) if namespace in {"", key[0]}]
 
     def owned_by(self, resource: Resource, owner: Object) -> list[Object]:
-        """List the objects of a kind that name ``owner`` as an owner, in the order of the keys."""
-        kept = self.objects.get(resource.key, {})
-        places = self._dependents.get(owner["metadata"]["uid"], {})
-        return [kept[key] for kind, key in sorted(places) if kind == resource.key]
+        """Return a resource's objects that ``owner`` owns, in key order."""
+        by_key = self.objects.get(resource.key, {})
+        locations = self._dependents.get(owner["metadata"]["uid"], {})
+        return [by_key[key] for kind, key in sorted(locations) if kind == resource.key]
 
     def called(self, resource: Resource, uids: Iterable[str]) -> list[Object]:
-        """List the objects of a kind that have one of these uids, in the order of the keys."""
-        places = filter(None, map(self._places.get, uids))
-        keys = sorted(key for kind, key in places if kind == resource.key)
+        """Return a resource's objects that have one of the given UIDs, in key order."""
+        locations = filter(None, map(self._places.get, uids))
+        keys = sorted(key for kind, key in locations if kind == resource.key)
         return [self.objects[resource.key][key] for key in keys]
 
     def has(self, uid: str) -> bool:
         return uid in self._places
 
     def owners(self, body: Object) -> list[Object]:
-        places = filter(None, map(self._places.get, owner_uids(body)))
-        return [self.objects[kind][key] for kind, key in places]
+        locations = filter(None, map(self._places.get, owner_uids(body)))
+        return [self.objects[kind][key] for kind, key in locations]
 
     def dependents(self, uids: Iterable[str]) -> set[str]:
-        """Return the uids of what these own, or owned until they were removed."""
-        places = (place for uid in uids for place in self._dependents.get(uid, ()))
-        return {self.objects[kind][key]["metadata"]["uid"] for kind, key in places}
+        """Return the UIDs of the objects that reference these owners, including deleted owners."""
+        locations = (location for uid in uids for location in self._dependents.get(uid, ()))
+        return {self.objects[kind][key]["metadata"]["uid"] for kind, key in locations}
 
     def index(self) -> None:
-        """Find out anew who owns what, after the objects were replaced as a whole."""
+        """Rebuild the UID and ownership indexes after ``objects`` is replaced."""
         self._places.clear()
         self._dependents.clear()
-        for kind, kept in self.objects.items():
-            for key, body in kept.items():
+        for kind, by_key in self.objects.items():
+            for key, body in by_key.items():
                 self._own(kind, key, body)
 
     def _own(self, kind: str, key: Key, body: Object) -> None:
@@ -121,29 +121,29 @@ class Store:
             self._dependents.get(uid, {}).pop((kind, key), None)
 
     def all_at(self, resource: Resource, namespace: str, revision: int) -> list[Object]:
-        """List a kind as it was at ``revision``, by undoing what came after.
+        """Return a resource's objects as of ``revision`` by undoing later changes.
 
-        Raise 410 when the history does not go back that far.
+        Raise 410 if that revision has been compacted.
         """
         if revision < self.compacted:
             raise errors.expired(
                 "The provided continue parameter is too old to display a consistent list result. "
                 "You can start a new list without the continue parameter."
             )
-        kept = dict(self.objects.get(resource.key, {}))
+        by_key = dict(self.objects.get(resource.key, {}))
         for change in reversed(self.changes):
             if change.revision <= revision:
                 break
             if change.resource != resource.key:
                 continue
             if change.before is None:
-                kept.pop(change.key, None)
+                by_key.pop(change.key, None)
             else:
-                kept[change.key] = change.before
-        return [kept[key] for key in sorted(kept) if namespace in {"", key[0]}]
+                by_key[change.key] = change.before
+        return [by_key[key] for key in sorted(by_key) if namespace in {"", key[0]}]
 
     def since(self, revision: int) -> list[Change]:
-        """Read what happened after ``revision``, or refuse with 410."""
+        """Return the changes after ``revision``. Raise 410 if that revision has been compacted."""
         if revision < self.compacted:
             raise errors.expired(f"too old resource version: {revision} ({self.compacted})")
         newer = []
@@ -167,7 +167,7 @@ class Store:
         return created
 
     def update(self, resource: Resource, body: Object) -> Object:
-        """Replace an object; writing what is there already makes no new revision."""
+        """Replace an object. A write that changes nothing creates no revision."""
         metadata = body["metadata"]
         key = (metadata.get("namespace", ""), metadata["name"])
         before = self.get(resource, *key)
@@ -180,9 +180,9 @@ class Store:
     def remove(self, resource: Resource, namespace: str, name: str) -> Object:
         before = self.get(resource, namespace, name)
         del self.objects[resource.key][namespace, name]
-        gone = clone(before)
-        self._record("DELETED", resource, (namespace, name), gone, before)
-        return gone
+        deleted = clone(before)
+        self._record("DELETED", resource, (namespace, name), deleted, before)
+        return deleted
 
     def _put(
         self, kind: str, resource: Resource, key: Key, body: Object, before: Object | None
@@ -205,20 +205,20 @@ class Store:
         self.wake()
 
     def compact(self) -> None:
-        """Forget the history, as etcd does by and by: a watch from before now is refused."""
+        """Discard the history, as etcd does periodically. Watches from earlier revisions then fail."""
         self.changes.clear()
         self.compacted = self.revision
 
-    # Waiting
+    # Change notifications
 
     def wake(self) -> None:
-        """Let everybody who listens look again."""
+        """Wake all listeners."""
         for listener in self._listeners:
             listener.set()
 
     @contextmanager
     def listening(self) -> Iterator[asyncio.Event]:
-        """Give an event that is set on every change."""
+        """Yield an event that is set on every change."""
         listener = asyncio.Event()
         self._listeners.add(listener)
         try:

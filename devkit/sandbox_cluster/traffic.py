@@ -1,7 +1,8 @@
-"""What a service mesh would count: the requests that every workload answers, and how.
+"""Simulated service mesh metrics: request counts by workload and status code.
 
-Nobody sends requests here. Each ready pod is taken to answer some, and with the fault
-``failing_requests`` some of these fail. Names as Istio's: https://istio.io/latest/docs/reference/config/metrics/
+No real requests are sent. Each ready pod is assumed to serve requests at a fixed rate, and the
+``failing_requests`` fault makes some of them fail. Names follow Istio:
+https://istio.io/latest/docs/reference/config/metrics/
 """
 
 from collections import defaultdict
@@ -15,26 +16,26 @@ from devkit.sandbox_cluster.cluster import Cluster
 from devkit.sandbox_cluster.resources import POD
 
 A_SECOND: Final = 10.0
-"""Requests that one pod answers."""
+"""The request rate of each ready pod."""
 FAILING: Final = 0.1
-"""The share that fails, where some do."""
+"""The fraction of requests that fail under the ``failing_requests`` fault."""
 _HEAD: Final = (
-    "# HELP istio_requests_total Requests that a workload answered.\n"
+    "# HELP istio_requests_total Total requests handled by a workload.\n"
     "# TYPE istio_requests_total counter\n"
 )
 
 
 class Traffic:
-    """Counts from one reading to the next."""
+    """Accumulates request counts between scrapes."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._answered: dict[tuple[str, str, int], float] = defaultdict(float)
-        """By namespace, workload and status."""
+        """Request counts by namespace, workload and status code."""
         self._counted_at = cluster.clock()
 
     async def expose(self, _request: Request) -> Response:
-        """Answer in the text format of Prometheus."""
+        """Return the metrics in the Prometheus text format."""
         self._count()
         lines = [
             f'istio_requests_total{{destination_workload_namespace="{namespace}",'
@@ -44,25 +45,28 @@ class Traffic:
         return PlainTextResponse(_HEAD + "".join(lines), media_type="text/plain; version=0.0.4")
 
     def _count(self) -> None:
-        present = self._cluster.clock()
-        answered = A_SECOND * (present - self._counted_at)
-        self._counted_at = present
+        current_time = self._cluster.clock()
+        request_count = A_SECOND * (current_time - self._counted_at)
+        self._counted_at = current_time
         for pod in self._cluster.store.all(POD):
             containers = pod.get("status", {}).get("containerStatuses") or []
-            if not containers or not all(each["ready"] for each in containers):
+            if not containers or not all(container["ready"] for container in containers):
                 continue
-            where = pod["metadata"]["namespace"], _workload(pod)
-            failing = answered * FAILING if self._fails(containers) else 0.0
-            self._answered[*where, 200] += answered - failing
-            self._answered[*where, 500] += failing
+            labels = pod["metadata"]["namespace"], _workload(pod)
+            failing = request_count * FAILING if self._fails(containers) else 0.0
+            self._answered[*labels, 200] += request_count - failing
+            self._answered[*labels, 500] += failing
 
     def _fails(self, containers: list[dict[str, Any]]) -> bool:
-        found = (self._cluster.faults.of_image(images.parse(each["image"])) for each in containers)
-        return any(fault is not None and fault.kind == "failing_requests" for fault in found)
+        faults = (
+            self._cluster.faults.of_image(images.parse(container["image"]))
+            for container in containers
+        )
+        return any(fault is not None and fault.kind == "failing_requests" for fault in faults)
 
 
 def _workload(pod: dict[str, Any]) -> str:
-    """Return the name of what made the pod; a Deployment's pods are made by its ReplicaSet."""
+    """Return the name of the pod's workload, resolving a ReplicaSet to its Deployment."""
     metadata = pod["metadata"]
     owner = next(
         iter(metadata.get("ownerReferences") or []), {"kind": "", "name": metadata["name"]}

@@ -1,4 +1,4 @@
-"""The rules an object must hold, and the words in which the API server says which it breaks."""
+"""Object validation, with the real API server's error messages."""
 
 import json
 import re
@@ -53,12 +53,12 @@ def required(field: str, detail: str = "") -> Cause:
 
 
 def wrong(field: str, value: Any, rule: str) -> Cause:
-    shown = json.dumps(value, separators=(",", ":"))
-    return Cause("FieldValueInvalid", f"Invalid value: {shown}: {rule}", field)
+    formatted = json.dumps(value, separators=(",", ":"))
+    return Cause("FieldValueInvalid", f"Invalid value: {formatted}: {rule}", field)
 
 
 def check(resource: Resource, body: Object, before: Object | None = None) -> None:
-    """Refuse an object that breaks a rule: 400 for a wrong type, 422 with all causes else."""
+    """Validate an object. Raise 400 for a wrong type, or 422 with all other violations."""
     pod_validation.check_types(resource, body)
     causes = [*_check_metadata(resource, body["metadata"])]
     spec = body.get("spec")
@@ -149,21 +149,23 @@ def _check_replicated(spec: Object) -> list[Cause]:
 
 def _check_expressions(selector: Object) -> list[Cause]:
     causes = []
-    for index, each in enumerate(selector.get("matchExpressions") or []):
-        at = f"spec.selector.matchExpressions[{index}]"
-        if not isinstance(each, dict) or not each.get("key"):
-            causes.append(required(f"{at}.key"))
-        elif each.get("operator") not in selectors.OPERATORS:
+    for index, expression in enumerate(selector.get("matchExpressions") or []):
+        field_path = f"spec.selector.matchExpressions[{index}]"
+        if not isinstance(expression, dict) or not expression.get("key"):
+            causes.append(required(f"{field_path}.key"))
+        elif expression.get("operator") not in selectors.OPERATORS:
             rule = "not a valid selector operator"
-            causes.append(wrong(f"{at}.operator", each.get("operator"), rule))
+            causes.append(wrong(f"{field_path}.operator", expression.get("operator"), rule))
     return causes
 
 
 def _check_strategy(spec: Object) -> list[Cause]:
     strategy: Object = spec["strategy"]
     if strategy["type"] not in {"Recreate", "RollingUpdate"}:
-        shown = json.dumps({"Type": strategy["type"], "RollingUpdate": None}, separators=(",", ":"))
-        message = f'Unsupported value: {shown}: supported values: "Recreate", "RollingUpdate"'
+        formatted = json.dumps(
+            {"Type": strategy["type"], "RollingUpdate": None}, separators=(",", ":")
+        )
+        message = f'Unsupported value: {formatted}: supported values: "Recreate", "RollingUpdate"'
         return [Cause("FieldValueNotSupported", message, "spec.strategy")]
     rolling = strategy.get("rollingUpdate") or {}
     if strategy["type"] == "Recreate":
@@ -196,8 +198,8 @@ def _amount_rule(amount: int | str) -> str:
 
 def _check_cron_job(spec: Object) -> list[Cause]:
     pod = spec["jobTemplate"]["spec"]["template"]["spec"]
-    at = "spec.jobTemplate.spec.template.spec"
-    causes = pod_validation.check_pod_spec(pod, at)
+    field_path = "spec.jobTemplate.spec.template.spec"
+    causes = pod_validation.check_pod_spec(pod, field_path)
     fields = (spec.get("schedule") or "").split()
     if not fields:
         causes.append(required("spec.schedule"))
@@ -205,12 +207,12 @@ def _check_cron_job(spec: Object) -> list[Cause]:
         rule = f"expected exactly {_CRON_FIELDS} fields, found {len(fields)}: [{' '.join(fields)}]"
         causes.append(wrong("spec.schedule", spec["schedule"], rule))
     if pod["restartPolicy"] == "Always":
-        causes.append(required(f"{at}.restartPolicy", 'valid values: "OnFailure", "Never"'))
+        causes.append(required(f"{field_path}.restartPolicy", 'valid values: "OnFailure", "Never"'))
     return causes
 
 
 def _check_unchanged(resource: Resource, before: Object, body: Object) -> list[Cause]:
-    """Refuse what may not change: a selector, and nearly everything of a pod."""
+    """Reject changes to immutable fields: a workload's selector and most of a pod's spec."""
     if resource in MAKES_PODS - {ROLLOUT}:
         old, new = before["spec"].get("selector"), body["spec"].get("selector")
         if old != new:

@@ -1,4 +1,4 @@
-"""Create, replace, patch and apply: what a write does, from the body to the stored object."""
+"""The write verbs: create, replace, patch and apply."""
 
 from typing import Any
 
@@ -47,7 +47,7 @@ def create(store: Store, target: Target, body: Object, options: Options) -> Obje
 
 
 def _store_new(store: Store, target: Target, created: Object, options: Options) -> Object:
-    """Check and keep a new object; a dry run answers it without keeping it."""
+    """Validate and store a new object. A dry run returns the object without storing it."""
     _check_admission(store, target, created)
     validation.check(target.resource, created)
     metadata = created["metadata"]
@@ -55,9 +55,9 @@ def _store_new(store: Store, target: Target, created: Object, options: Options) 
         raise errors.already_exists(target.resource, metadata["name"])
     if options.dry_run:
         scratch = Store()
-        dry = scratch.create(target.resource, created)
-        del dry["metadata"]["resourceVersion"]
-        return dry
+        preview = scratch.create(target.resource, created)
+        del preview["metadata"]["resourceVersion"]
+        return preview
     return store.create(target.resource, created)
 
 
@@ -71,13 +71,13 @@ def _check_admission(store: Store, target: Target, created: Object) -> None:
             f'{target.resource.qualified} "{name}" is forbidden: unable to create new content in namespace '
             f"{target.namespace} because it is being terminated"
         )
-    why = (
+    rejection = (
         admission.refusal(store, target.namespace, created["spec"])
         if target.resource == POD
         else ""
     )
-    if why:
-        raise errors.forbidden(f'pods "{name}" is forbidden: {why}')
+    if rejection:
+        raise errors.forbidden(f'pods "{name}" is forbidden: {rejection}')
 
 
 def replace(store: Store, target: Target, body: Object, options: Options) -> Object:
@@ -91,14 +91,14 @@ def replace(store: Store, target: Target, body: Object, options: Options) -> Obj
 def patch(
     store: Store, target: Target, content_type: str, body: Object, options: Options
 ) -> tuple[Object, bool]:
-    """Patch or apply. Answer the object, and whether it is new."""
+    """Patch or apply an object. Return the object and whether it was created."""
     if content_type == APPLY_PATCH:
         return _apply(store, target, body, options)
     live = store.get(target.resource, target.namespace, target.name)
     if content_type == STRATEGIC_PATCH and target.resource.custom:
         raise errors.unsupported_media_type(content_type, [MERGE_PATCH, APPLY_PATCH])
-    merging = patches.strategic if content_type == STRATEGIC_PATCH else patches.merge
-    merged = merging(live, body)
+    apply_patch = patches.strategic if content_type == STRATEGIC_PATCH else patches.merge
+    merged = apply_patch(live, body)
     name_it(target, merged)
     return _write(store, target, live, merged, options), False
 
@@ -135,18 +135,18 @@ def _apply(store: Store, target: Target, body: Object, options: Options) -> tupl
 
 
 def _only(body: Object, target: Target) -> Object:
-    """Keep what may be applied here: all but the status, or the status alone."""
+    """Return the fields that this target accepts: only the status, or everything except the status."""
     if target.subresource:
-        kept = ("apiVersion", "kind", "metadata", "status")
-        return {name: value for name, value in body.items() if name in kept}
+        allowed = ("apiVersion", "kind", "metadata", "status")
+        return {name: value for name, value in body.items() if name in allowed}
     if target.resource.has_status:
         return {name: value for name, value in body.items() if name != "status"}
     return body
 
 
 def _check_preconditions(target: Target, live: Object, metadata: Object) -> None:
-    wanted = metadata.get("resourceVersion")
-    if wanted and wanted != live["metadata"]["resourceVersion"]:
+    expected_version = metadata.get("resourceVersion")
+    if expected_version and expected_version != live["metadata"]["resourceVersion"]:
         raise errors.modified_meanwhile(target.resource, target.name)
     uid = metadata.get("uid")
     if uid and uid != live["metadata"]["uid"]:
@@ -155,18 +155,18 @@ def _check_preconditions(target: Target, live: Object, metadata: Object) -> None
         )
 
 
-def _write(store: Store, target: Target, live: Object, wanted: Object, options: Options) -> Object:
-    """Take over what the target may change from ``wanted``, check it and keep it."""
+def _write(store: Store, target: Target, live: Object, desired: Object, options: Options) -> Object:
+    """Copy the writable fields from ``desired``, then validate and store the result."""
     resource = target.resource
-    wanted = apply.without_nulls(wanted)
-    pod_validation.check_types(resource, wanted)
-    _check_preconditions(target, live, wanted["metadata"])
-    after = {**live, **wanted}
-    for name in set(live) - set(wanted):
+    desired = apply.without_nulls(desired)
+    pod_validation.check_types(resource, desired)
+    _check_preconditions(target, live, desired["metadata"])
+    after = {**live, **desired}
+    for name in set(live) - set(desired):
         del after[name]
     if target.subresource:
         after = {**live, "metadata": dict(live["metadata"])}
-        after["status"] = wanted.get("status", {})
+        after["status"] = desired.get("status", {})
     elif resource.has_status:
         after.pop("status", None)
         if "status" in live:
@@ -185,9 +185,9 @@ def _keep(store: Store, target: Target, after: Object, options: Options) -> Obje
 
 
 def delete_namespace(store: Store, live: Object) -> Object:
-    """Begin to remove a namespace; a controller empties it first."""
+    """Mark a namespace as terminating. A controller empties and then removes it."""
     if "deletionTimestamp" in live["metadata"]:
         return live
     metadata = {**live["metadata"], "deletionTimestamp": now()}
-    going = {**live, "metadata": metadata, "status": {"phase": "Terminating"}}
-    return store.update(NAMESPACE, going)
+    terminating = {**live, "metadata": metadata, "status": {"phase": "Terminating"}}
+    return store.update(NAMESPACE, terminating)

@@ -1,4 +1,4 @@
-"""Watches: every change after a revision, as it happens, one JSON object a line."""
+"""Watch requests, which stream each change after a revision as one JSON object per line."""
 
 import asyncio
 import json
@@ -15,29 +15,29 @@ from devkit.sandbox_cluster.store import Change, Store
 Object = dict[str, Any]
 
 SHORTEST, LONGEST = 1_800, 3_600
-"""How long a watch lasts that names no ``timeoutSeconds``."""
+"""Duration range of a watch without ``timeoutSeconds``."""
 BOOKMARK_EVERY = 60.0
 BOOKMARK_BEFORE_END = 2.0
 INITIAL_EVENTS_END = "k8s.io/initial-events-end"
 
 
 class Watch:
-    """One watch: where it starts, what it selects, when it ends."""
+    """One watch request, with its starting revision, filter and timeout."""
 
     def __init__(self, store: Store, target: Target, query: Mapping[str, str]) -> None:
         self._store = store
         self._target = target
         self._selects: Callable[[Object], bool] = listing.selection(target, query)
         self._bookmarks = query.get("allowWatchBookmarks", "") in {"true", "1", "True"}
-        given = query.get("resourceVersion", "")
+        resource_version = query.get("resourceVersion", "")
         self._initial_end = query.get("sendInitialEvents", "") in {"true", "True"}
-        self._from_scratch = given in {"", "0"} or self._initial_end
+        self._from_scratch = resource_version in {"", "0"} or self._initial_end
         self._revision = listing.read_revision(store, query)
         seconds = query.get("timeoutSeconds", "")
         self._seconds = float(seconds) if seconds.isdecimal() and int(seconds) else _some_time()
 
     async def lines(self) -> AsyncIterator[bytes]:
-        """Stream until the time is over. A revision that is too old ends it with an ERROR."""
+        """Stream events until the timeout. A compacted revision ends the stream with an ERROR event."""
         ends_at = time.monotonic() + self._seconds
         next_bookmark = self._next_bookmark(ends_at, first=True)
         with self._store.listening() as changed:
@@ -46,11 +46,11 @@ class Watch:
             while time.monotonic() < ends_at:
                 changed.clear()
                 try:
-                    fresh = self._fresh()
+                    new_events = self._fresh()
                 except StatusError as error:
                     yield _line("ERROR", error.as_json())
                     return
-                for line in fresh:
+                for line in new_events:
                     yield line
                 if time.monotonic() >= next_bookmark:
                     yield self._bookmark()
@@ -65,26 +65,26 @@ class Watch:
         return [line for line in lines if line is not None]
 
     def _present(self) -> list[bytes]:
-        """Everything that is there now, as ADDED."""
+        """Return an ADDED event for each existing object."""
         store = self._store
-        items = [each for each in store.all(self._target.resource) if self._selects(each)]
+        items = [body for body in store.all(self._target.resource) if self._selects(body)]
         self._revision = store.revision
-        lines = [_line("ADDED", each) for each in items]
+        lines = [_line("ADDED", body) for body in items]
         if self._initial_end:
             lines.append(self._bookmark(initial=True))
         return lines
 
     def _tell(self, change: Change) -> bytes | None:
-        """Say what a change is to this watch: an object may come into it or fall out of it."""
+        """Convert a change to a watch event. An object can start or stop matching the filter."""
         if change.resource != self._target.resource.key:
             return None
-        was = change.before is not None and self._selects(change.before)
-        is_in = self._selects(change.object)
+        matched_before = change.before is not None and self._selects(change.before)
+        matches_now = self._selects(change.object)
         if change.type == "DELETED":
-            return _line("DELETED", change.object) if was else None
-        if is_in:
-            return _line("MODIFIED" if was else "ADDED", change.object)
-        return _line("DELETED", change.object) if was else None
+            return _line("DELETED", change.object) if matched_before else None
+        if matches_now:
+            return _line("MODIFIED" if matched_before else "ADDED", change.object)
+        return _line("DELETED", change.object) if matched_before else None
 
     def _next_bookmark(self, ends_at: float, *, first: bool) -> float:
         if not self._bookmarks:

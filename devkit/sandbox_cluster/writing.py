@@ -1,4 +1,4 @@
-"""Writes, with everything that every write does: defaults, generation, field ownership."""
+"""Common write logic: defaults, generation and field ownership."""
 
 from typing import Any
 
@@ -14,15 +14,17 @@ CONTROLLER = "kube-controller-manager"
 NODE = "kubelet"
 
 
-def create(store: Store, resource: Resource, body: Object, who: str) -> Object:
-    """Create an object that ``who`` then owns all of."""
+def create(store: Store, resource: Resource, body: Object, manager_name: str) -> Object:
+    """Create an object whose fields are all owned by ``manager_name``."""
     created = prepared(resource, body)
-    after_update(None, created, Manager(UPDATE, who), resource.api_version, custom=resource.custom)
+    after_update(
+        None, created, Manager(UPDATE, manager_name), resource.api_version, custom=resource.custom
+    )
     return store.create(resource, created)
 
 
 def prepared(resource: Resource, body: Object) -> Object:
-    """Copy a new object and fill in what the server sets."""
+    """Return a copy of a new object with the server-set fields filled in."""
     created = clone(body)
     created["apiVersion"], created["kind"] = resource.api_version, resource.kind
     if resource not in {EVENT, NAMESPACE}:
@@ -31,16 +33,18 @@ def prepared(resource: Resource, body: Object) -> Object:
     return created
 
 
-def update(store: Store, resource: Resource, before: Object, after: Object, who: str) -> Object:
-    """Replace an object by ``who``; the generation counts it."""
+def update(
+    store: Store, resource: Resource, before: Object, after: Object, manager_name: str
+) -> Object:
+    """Replace an object as ``manager_name``, incrementing its generation if the spec changed."""
     after = succeeding(resource, before, after)
-    manager = Manager(UPDATE, who)
+    manager = Manager(UPDATE, manager_name)
     after_update(before, after, manager, resource.api_version, custom=resource.custom)
     return store.update(resource, after)
 
 
 def succeeding(resource: Resource, before: Object, after: Object) -> Object:
-    """Copy a changed object and carry over what only the server sets."""
+    """Return a copy of an updated object with the server-set fields carried over."""
     changed = clone(after)
     old, new = before["metadata"], changed["metadata"]
     for name in ("uid", "creationTimestamp", "generation", "deletionTimestamp", "generateName"):
@@ -53,45 +57,51 @@ def succeeding(resource: Resource, before: Object, after: Object) -> Object:
     if "generation" in old and _counted(resource, before) != _counted(resource, changed):
         new["generation"] = old["generation"] + 1
     if resource == DAEMON_SET:
-        counted = (old.get("annotations") or {}).get(defaults.TEMPLATE_GENERATION, "1")
+        template_generation = (old.get("annotations") or {}).get(defaults.TEMPLATE_GENERATION, "1")
         is_new = before["spec"]["template"] != changed["spec"]["template"]
         new["annotations"] = {
             **(new.get("annotations") or {}),
-            defaults.TEMPLATE_GENERATION: str(int(counted) + is_new),
+            defaults.TEMPLATE_GENERATION: str(int(template_generation) + is_new),
         }
     return changed
 
 
 def _counted(resource: Resource, body: Object) -> tuple[Any, ...]:
-    """Return what the generation counts the changes of.
+    """Return the fields whose changes increment the generation.
 
-    Of a Deployment that includes its annotations (kubernetes/pkg/registry/apps/deployment/strategy.go).
+    For a Deployment, they include its annotations
+    (kubernetes/pkg/registry/apps/deployment/strategy.go).
     """
     annotations = body["metadata"].get("annotations") if resource == DEPLOYMENT else None
     return body.get("spec"), annotations or {}
 
 
 def update_beside(
-    store: Store, resource: Resource, before: Object, after: Object, who: str, subresource: str
+    store: Store,
+    resource: Resource,
+    before: Object,
+    after: Object,
+    manager_name: str,
+    subresource: str,
 ) -> Object:
-    """Replace an object through a subresource: the generation does not count that."""
-    manager = Manager(UPDATE, who, subresource)
+    """Replace an object through a subresource, without incrementing its generation."""
+    manager = Manager(UPDATE, manager_name, subresource)
     after_update(before, after, manager, resource.api_version, custom=resource.custom)
     return store.update(resource, after)
 
 
 def update_status(
-    store: Store, resource: Resource, before: Object, status: Object, who: str = CONTROLLER
+    store: Store, resource: Resource, before: Object, status: Object, manager_name: str = CONTROLLER
 ) -> Object:
-    """Replace an object's status, and nothing else of it."""
+    """Replace only an object's status."""
     after = {**before, "metadata": dict(before["metadata"]), "status": clone(status)}
     if before.get("status") == status:
         return before
-    return update_beside(store, resource, before, after, who, "status")
+    return update_beside(store, resource, before, after, manager_name, "status")
 
 
 def owner_of(body: Object, resource: Resource) -> Object:
-    """Write the controller reference that makes ``body`` the owner of something."""
+    """Return a controller owner reference to ``body``."""
     return {
         "apiVersion": resource.api_version,
         "kind": resource.kind,
@@ -105,7 +115,7 @@ def owner_of(body: Object, resource: Resource) -> Object:
 def begin_deletion(
     store: Store, resource: Resource, body: Object, *, grace: int | None = None
 ) -> Object:
-    """Mark an object as going; what finishes it (a node, a finalizer's owner) removes it."""
+    """Mark an object as terminating. The node or the finalizer's controller removes it later."""
     if "deletionTimestamp" in body["metadata"]:
         return body
     metadata = {**body["metadata"], "deletionTimestamp": now()}

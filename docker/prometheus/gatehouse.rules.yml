@@ -1,4 +1,4 @@
-# What to be told about the portal itself. For Prometheus' rule_files; the job that scrapes its /metrics is called `gatehouse`.
+# Alerting rules for Gatehouse. Add this file to Prometheus' rule_files and name the job that scrapes /metrics `gatehouse`.
 groups:
   - name: gatehouse
     rules:
@@ -7,33 +7,33 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: The portal does not answer.
+          summary: Gatehouse is not responding.
       - alert: GatehouseWatchesNothing
         expr: gatehouse_watcher_up == 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: Nobody watches the clusters, so that nobody knows what runs.
+          summary: The watcher is not running, so the live state of clusters is unknown.
       - alert: GatehouseLogHalted
         expr: audit_halted == 1 or audit_seal_lag_seconds > 60
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: Events are written down, and no longer sealed in the audit log.
+          summary: Audit events are being recorded but not added to the signed audit log.
       - alert: GatehouseLogAlarm
         expr: sum by (kind) (audit_alarms) > 0
         labels: {severity: critical}
         annotations:
-          summary: "The audit log has an alarm: {{ $labels.kind }}."
+          summary: "Audit log integrity alert: {{ $labels.kind }}."
       - alert: GatehouseStreamBehind
         expr: audit_stream_behind_seconds > 900
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.destination }} lacks entries of the audit log that are {{ $value | humanizeDuration }} old."
+          summary: "Audit streaming to {{ $labels.destination }} is {{ $value | humanizeDuration }} behind."
       - alert: GatehousePartInTrouble
         expr: gatehouse_part_trouble == 2
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.group }}: {{ $labels.part }} is in trouble; /system/ says why, and what to do."
+          summary: "{{ $labels.group }}: {{ $labels.part }} is unhealthy. See /system/ for the cause and the fix."

@@ -1,4 +1,4 @@
-"""``manage.py connect_demo_models``: let the demo's credit project read the MLflow server of `make run`."""
+"""``manage.py connect_demo_models``: connect the demo to the local MLflow server."""
 
 from typing import Any
 
@@ -12,22 +12,24 @@ from devkit.demo.models import SECRET, connect
 
 
 class Command(BaseCommand):
-    """Called by the launcher after every start; the same again changes nothing."""
+    """The launcher runs this idempotent command after every start."""
 
-    help = "Let the demo's credit project read the MLflow server of `make run`."
+    help = "Connect the demo's credit scoring project to the MLflow server started by `make run`."
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Connect it.
+        """Connect the registry.
 
         Raises:
-            CommandError: there is no such server, or it does not answer.
+            CommandError: the server is not configured or does not respond.
         """
         tracking_url = settings.MLFLOW_TRACKING_URI
         if not tracking_url:
-            raise CommandError("There is no MLflow server beside the portal:  make run-mlflow")
+            raise CommandError("No local MLflow server is configured. Run:  make run-mlflow")
         with coming_from(Origin("command")):
             try:
                 secret = read_secret(settings.MLFLOW_CREDENTIALS_DIR, SECRET)
                 connect(tracking_url, settings.PUBLIC_URL, secret)
             except (httpx.HTTPError, SecretUnreadable) as error:
-                raise CommandError(f"MLflow at {tracking_url}: {error}") from error
+                raise CommandError(
+                    f"Cannot connect to MLflow at {tracking_url}: {error}"
+                ) from error

@@ -1,4 +1,4 @@
-"""``manage.py connect_demo_monitor``: let the Alertmanager of `make run` speak of the demo's payments."""
+"""``manage.py connect_demo_monitor``: register the local Alertmanager as an alert source."""
 
 from pathlib import Path
 from typing import Any
@@ -14,23 +14,25 @@ from integrations.signals.models import Reaction
 
 
 class Command(BaseCommand):
-    """Called by the launcher once."""
+    """The launcher runs this command once."""
 
-    help = "Let the Alertmanager of `make run` speak of the demo's payments."
+    help = (
+        "Register the Alertmanager started by `make run` as an alert source for the payments demo."
+    )
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take where its token is kept."""
+        """Add the path of the token file."""
         parser.add_argument("token", type=Path)
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Let it in, and keep its token in a file of this user.
+        """Create the alert source and save its token to a private file.
 
         Raises:
-            CommandError: the demo is not there, or it was let in before.
+            CommandError: the demo is not loaded, or the alert source already exists.
         """
         project = Project.objects.filter(slug="payments").first()
         if project is None:
-            raise CommandError("The demo's payments project is not there.")
+            raise CommandError("The demo project 'payments' does not exist. Load the demo first.")
         with coming_from(Origin("command")):
             try:
                 _, token = create_source(
@@ -40,8 +42,8 @@ class Command(BaseCommand):
                     reaction=Reaction.ROLLBACK,
                     by=the_portal(),
                 )
-            except DomainError as refusal:
-                raise CommandError(refusal.sentence) from refusal
+            except DomainError as error:
+                raise CommandError(error.sentence) from error
         path: Path = options["token"]
         path.touch(mode=0o600)
         path.write_text(token, encoding="utf-8")

@@ -1,4 +1,4 @@
-"""``manage.py load_demo``: fill an empty portal with the demo."""
+"""``manage.py load_demo``: load demo data into an empty installation."""
 
 from contextlib import nullcontext
 from datetime import timedelta
@@ -24,39 +24,41 @@ RECENT: Final = timedelta(hours=21)
 
 
 class Command(BaseCommand):
-    """Needs the sandbox cluster, and neither worker nor beat running: the history is told in order."""
+    """Requires the sandbox cluster. Workers and beat must be stopped so that the steps run in order."""
 
-    help = "Fill an empty portal with two projects, people, several weeks of history and open work."
+    help = "Load two projects, users, several weeks of history and pending work into an empty installation."
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Load the demo; the sign-ins go to standard output.
+        """Load the demo and print the sign-in instructions to standard output.
 
         Raises:
-            CommandError: the portal is not empty, or there is no sandbox cluster.
+            CommandError: projects already exist, or there is no sandbox cluster.
         """
         if Project.objects.exists():
-            raise CommandError("The demo fills an empty portal, and this one has projects already.")
+            raise CommandError(
+                "Cannot load the demo because this installation already has projects."
+            )
         if not settings.SANDBOX_CLUSTER_URL:
             raise CommandError(
-                "The demo needs the sandbox cluster: start the portal with `make run`."
+                "The demo requires the sandbox cluster. Start Gatehouse with `make run`."
             )
         owner = settings.DATABASE_OWNER_URL
-        allowed = history_allowed(owner) if owner else nullcontext()
-        with allowed, silence(), quick_digests(), coming_from(Origin("command")):
+        backdating = history_allowed(owner) if owner else nullcontext()
+        with backdating, silence(), quick_digests(), coming_from(Origin("command")):
             self._load(Yesterday() if owner else Today())
         self._introduce()
 
     def _load(self, clock: Today) -> None:
-        story = Story(clock, settings.SANDBOX_CLUSTER_URL, settings.SANDBOX_CLUSTER_CREDENTIALS)
-        tell(story, lambda title: self.stderr.write(f"  · {title}"))
-        # What happened weeks ago nobody is told any more; what waits since yesterday, they are.
+        scenario = Story(clock, settings.SANDBOX_CLUSTER_URL, settings.SANDBOX_CLUSTER_CREDENTIALS)
+        tell(scenario, lambda title: self.stderr.write(f"  · {title}"))
+        # Send notifications only for the last day's events, not for the whole history.
         LogCursor.objects.update(origin="before the demo", told_until=timezone.now() - RECENT)
-        portal = the_portal()
+        system_user = the_portal()
         with transaction.atomic(durable=True):
-            record(PortalEvent.DEMO_LOADED, subject=portal, by=portal)
+            record(PortalEvent.DEMO_LOADED, subject=system_user, by=system_user)
 
     def _introduce(self) -> None:
         self.stdout.write(f"Sign in with the password {PASSWORD} as")
-        rows = [("admin", "Administrator"), *((one.username, one.job_title) for one in CAST)]
+        rows = [("admin", "Administrator"), *((user.username, user.job_title) for user in CAST)]
         for username, title in rows:
             self.stdout.write(f"  {username:<8} {title}")

@@ -1,1 +1,1 @@
-"""What makes the cluster move: controllers that compare what is wanted with what is there."""
+"""Controllers that reconcile the cluster's actual state with its desired state."""

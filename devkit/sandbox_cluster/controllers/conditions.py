@@ -1,4 +1,4 @@
-"""The conditions of a Deployment: whether it is available, whether its rollout gets on."""
+"""Deployment status conditions: Available, Progressing and ReplicaFailure."""
 
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -12,33 +12,33 @@ TIMED_OUT = "ProgressDeadlineExceeded"
 
 
 def find(conditions: list[Object], kind: str) -> Object | None:
-    return next((each for each in conditions if each["type"] == kind), None)
+    return next((condition for condition in conditions if condition["type"] == kind), None)
 
 
 def put(conditions: list[Object], kind: str, status: str, reason: str, message: str) -> None:
-    """Set a condition; the same status and reason again leaves its times alone."""
-    known = find(conditions, kind)
-    if known is not None and (known["status"], known["reason"]) == (status, reason):
+    """Set a condition. Its timestamps are kept if the status and reason are unchanged."""
+    existing = find(conditions, kind)
+    if existing is not None and (existing["status"], existing["reason"]) == (status, reason):
         return
     _replace(conditions, kind, status, reason, message)
 
 
 def renew(conditions: list[Object], kind: str, status: str, reason: str, message: str) -> None:
-    """Set a condition and its ``lastUpdateTime``: something moved."""
+    """Set a condition and always update its ``lastUpdateTime``, to record progress."""
     _replace(conditions, kind, status, reason, message)
 
 
 def _replace(conditions: list[Object], kind: str, status: str, reason: str, message: str) -> None:
-    known = find(conditions, kind)
-    present = now()
-    unchanged = known is not None and known["status"] == status
-    since = known["lastTransitionTime"] if known is not None and unchanged else present
-    conditions[:] = [each for each in conditions if each["type"] != kind]
+    existing = find(conditions, kind)
+    timestamp = now()
+    unchanged = existing is not None and existing["status"] == status
+    since = existing["lastTransitionTime"] if existing is not None and unchanged else timestamp
+    conditions[:] = [condition for condition in conditions if condition["type"] != kind]
     conditions.append(
         {
             "type": kind,
             "status": status,
-            "lastUpdateTime": present,
+            "lastUpdateTime": timestamp,
             "lastTransitionTime": since,
             "reason": reason,
             "message": message,
@@ -56,18 +56,18 @@ def availability(conditions: list[Object], *, available: bool) -> None:
 
 
 def replica_failure(conditions: list[Object], new: Object | None) -> None:
-    """Take over why the newest ReplicaSet cannot create its pods."""
+    """Copy the newest ReplicaSet's ReplicaFailure condition."""
     failure = find((new or {}).get("status", {}).get("conditions") or [], "ReplicaFailure")
-    conditions[:] = [each for each in conditions if each["type"] != "ReplicaFailure"]
+    conditions[:] = [condition for condition in conditions if condition["type"] != "ReplicaFailure"]
     if failure is not None:
         conditions.append(dict(failure))
 
 
 def progress(conditions: list[Object], before: Object, deployment: Object, counts: Object) -> None:
-    """Judge a rollout as the real controller does: complete, getting on, or out of time."""
-    known = find(conditions, "Progressing")
-    settled = known is not None and known["reason"] == COMPLETE
-    if settled and counts["replicas"] == counts["updatedReplicas"]:
+    """Set the Progressing condition as the real controller does: complete, progressing or timed out."""
+    existing = find(conditions, "Progressing")
+    was_complete = existing is not None and existing["reason"] == COMPLETE
+    if was_complete and counts["replicas"] == counts["updatedReplicas"]:
         return
     name = counts["newReplicaSet"]
     if is_complete(deployment, counts):
@@ -76,15 +76,15 @@ def progress(conditions: list[Object], before: Object, deployment: Object, count
     elif _moved(before, counts):
         message = f'ReplicaSet "{name}" is progressing.'
         renew(conditions, "Progressing", "True", "ReplicaSetUpdated", message)
-    elif known is not None and _is_late(known, deployment["spec"]["progressDeadlineSeconds"]):
+    elif existing is not None and _is_late(existing, deployment["spec"]["progressDeadlineSeconds"]):
         message = f'ReplicaSet "{name}" has timed out progressing.'
         put(conditions, "Progressing", "False", TIMED_OUT, message)
 
 
 def is_complete(deployment: Object, counts: Object) -> bool:
-    wanted = deployment["spec"]["replicas"]
+    desired = deployment["spec"]["replicas"]
     return all(
-        counts[name] == wanted for name in ("updatedReplicas", "replicas", "availableReplicas")
+        counts[name] == desired for name in ("updatedReplicas", "replicas", "availableReplicas")
     )
 
 
@@ -92,8 +92,8 @@ def _moved(before: Object, counts: Object) -> bool:
     def old(status: Object) -> int:
         return int(status.get("replicas", 0)) - int(status.get("updatedReplicas", 0))
 
-    more = ("updatedReplicas", "readyReplicas", "availableReplicas")
-    return old(counts) < old(before) or any(counts[name] > before.get(name, 0) for name in more)
+    counters = ("updatedReplicas", "readyReplicas", "availableReplicas")
+    return old(counts) < old(before) or any(counts[name] > before.get(name, 0) for name in counters)
 
 
 def _is_late(condition: Object, seconds: int) -> bool:

@@ -1,4 +1,4 @@
-"""One container's way: creating, running, waiting, and every way in which it does not start."""
+"""Simulate a container's lifecycle, including each way in which it can fail to start."""
 
 from dataclasses import dataclass, field
 from typing import Any
@@ -12,7 +12,7 @@ from devkit.sandbox_cluster.store import now
 Object = dict[str, Any]
 
 STORAGE_INITIALIZER = "storage-initializer"
-"""The init container by which KServe loads a model; its first argument is the model's address."""
+"""The KServe init container that loads a model. Its first argument is the model's storage URI."""
 
 
 @dataclass(frozen=True)
@@ -26,7 +26,7 @@ class PodEvent:
 
 @dataclass(frozen=True)
 class Next:
-    """A container's next status, when to look again (``None``: no more), and what to tell."""
+    """A container's next status, the delay until its next sync (``None`` for none) and its events."""
 
     status: Object
     wait: float | None = None
@@ -49,39 +49,41 @@ def creating(container: Object) -> Object:
 def next_step(
     cluster: Cluster,
     container: Object,
-    was: Object,
+    previous: Object,
     attempts: dict[str, int],
     *,
     init: bool,
     works: bool = False,
 ) -> Next:
-    """Decide what becomes of a container now. One that ``works`` ends by itself when it is done."""
+    """Compute a container's next state. A container with ``runs_to_completion`` exits when done."""
     image = images.parse(container["image"])
-    if was["ready"] or "terminated" in was["state"]:
-        return _ending(cluster, was, image, works=works)
+    if previous["ready"] or "terminated" in previous["state"]:
+        return _ending(cluster, previous, image, works=works)
     if not image.valid:
         message = (
             f'Failed to apply default image tag "{image.reference}": '
             f'couldn\'t parse image name "{image.reference}": invalid reference format'
         )
         events = [PodEvent("InspectFailed", message, warning=True)]
-        return Next(_waiting(was, "InvalidImageName", message), cluster.pace.back_off * 4, events)
+        return Next(
+            _waiting(previous, "InvalidImageName", message), cluster.pace.back_off * 4, events
+        )
     fault = _fault_of(cluster, container, image)
     kind = fault.kind if fault is not None else ""
     attempt = attempts.get(container["name"], 0)
     attempts[container["name"]] = attempt + 1
     if kind == "image_pull" and fault is not None:
-        return _not_pulled(cluster, was, image, fault, attempt)
+        return _not_pulled(cluster, previous, image, fault, attempt)
     if kind in {"crash_loop", "model_load"} and fault is not None:
-        return _crashing(cluster, was, image, fault)
+        return _crashing(cluster, previous, image, fault)
     if kind == "never_ready":
-        running = _running(was, image, image.digest, ready=False)
+        running = _running(previous, image, image.digest, ready=False)
         message = "Readiness probe failed: HTTP probe failed with statuscode: 503"
         events = [PodEvent("Unhealthy", message, warning=True)]
         return Next(running, cluster.pace.back_off, events)
-    # A node reports the first of all names that an image has there, whichever it was pulled by.
+    # A node reports the first name it has for an image, regardless of the name used to pull it.
     digest = images.another_digest(image.digest) if kind == "other_name" else image.digest
-    status = _completed(was, image) if init else _running(was, image, digest, ready=True)
+    status = _completed(previous, image) if init else _running(previous, image, digest, ready=True)
     ends_after = cluster.pace.work if works else None
     if fault is not None and kind == "short_lived":
         ends_after = fault.delay
@@ -89,7 +91,7 @@ def next_step(
 
 
 def _fault_of(cluster: Cluster, container: Object, image: Image) -> Fault | None:
-    """Find what is wrong with a container: its image, or the model that it is to load."""
+    """Return the fault that affects the container's image or the model it loads, if any."""
     fault = cluster.faults.of_image(image)
     if fault is None and container["name"] == STORAGE_INITIALIZER and container.get("args"):
         return cluster.faults.of_model(str(container["args"][0]))
@@ -101,13 +103,15 @@ def _back_off(cluster: Cluster, count: int) -> float:
     return min(doubled, cluster.pace.longest_back_off)
 
 
-def _waiting(was: Object, reason: str, message: str) -> Object:
+def _waiting(previous: Object, reason: str, message: str) -> Object:
     waiting = {"reason": reason, "message": message}
-    return {**was, "ready": False, "started": False, "state": {"waiting": waiting}}
+    return {**previous, "ready": False, "started": False, "state": {"waiting": waiting}}
 
 
-def _not_pulled(cluster: Cluster, was: Object, image: Image, fault: Fault, attempt: int) -> Next:
-    """Fail to pull, then back off, in turns, as the kubelet does."""
+def _not_pulled(
+    cluster: Cluster, previous: Object, image: Image, fault: Fault, attempt: int
+) -> Next:
+    """Alternate between ErrImagePull and ImagePullBackOff, as the kubelet does."""
     cause = fault.message or (
         f'failed to pull and unpack image "{image.reference}": failed to resolve reference '
         f'"{image.reference}": {image.reference}: not found'
@@ -118,62 +122,68 @@ def _not_pulled(cluster: Cluster, was: Object, image: Image, fault: Fault, attem
             PodEvent("Failed", f'Failed to pull image "{image.reference}": {cause}', warning=True),
             PodEvent("Failed", "Error: ErrImagePull", warning=True),
         ]
-        return Next(_waiting(was, "ErrImagePull", cause), cluster.pace.start, events)
+        return Next(_waiting(previous, "ErrImagePull", cause), cluster.pace.start, events)
     message = f'Back-off pulling image "{image.reference}"'
     events = [
         PodEvent("BackOff", message),
         PodEvent("Failed", "Error: ImagePullBackOff", warning=True),
     ]
-    waiting = _waiting(was, "ImagePullBackOff", f"{message}: ErrImagePull: {cause}")
+    waiting = _waiting(previous, "ImagePullBackOff", f"{message}: ErrImagePull: {cause}")
     return Next(waiting, _back_off(cluster, attempt // 2), events)
 
 
-def _crashing(cluster: Cluster, was: Object, image: Image, fault: Fault) -> Next:
-    """Start and end at once, then wait ever longer to be started again.
+def _crashing(cluster: Cluster, previous: Object, image: Image, fault: Fault) -> Next:
+    """Start and crash immediately, then back off for longer each time.
 
-    It never gets ready in between, as if it had a readiness probe.
+    The container never becomes ready, as if it had a readiness probe.
     """
-    if "running" not in was["state"]:
-        running = _running(was, image, image.digest, ready=False)
-        return Next(running, cluster.pace.start / 2, _started(was["name"], image))
-    return _ended(cluster, was, fault)
+    if "running" not in previous["state"]:
+        running = _running(previous, image, image.digest, ready=False)
+        return Next(running, cluster.pace.start / 2, _started(previous["name"], image))
+    return _ended(cluster, previous, fault)
 
 
-def _ending(cluster: Cluster, was: Object, image: Image, *, works: bool) -> Next:
-    """Leave a container that serves alone, unless it ends by itself.
+def _ending(cluster: Cluster, previous: Object, image: Image, *, works: bool) -> Next:
+    """Leave a ready container unchanged unless it is due to exit.
 
-    Without a readiness probe it was ready from its first moment on, and will be again.
+    Without a readiness probe, it is ready as soon as it starts, and again after each restart.
     """
-    fault = cluster.faults.of_image(image) if was["ready"] and "running" in was["state"] else None
+    fault = (
+        cluster.faults.of_image(image)
+        if previous["ready"] and "running" in previous["state"]
+        else None
+    )
     if fault is not None and fault.kind == "short_lived":
-        return _ended(cluster, was, fault)
-    is_done = works and "running" in was["state"]
-    return Next(stopped(was) if is_done else was)
+        return _ended(cluster, previous, fault)
+    is_done = works and "running" in previous["state"]
+    return Next(stopped(previous) if is_done else previous)
 
 
-def _ended(cluster: Cluster, was: Object, fault: Fault) -> Next:
-    present = now()
-    ended: Object = {
+def _ended(cluster: Cluster, previous: Object, fault: Fault) -> Next:
+    timestamp = now()
+    terminated: Object = {
         "exitCode": fault.exit_code,
         "reason": "Error",
-        "startedAt": was["state"]["running"]["startedAt"],
-        "finishedAt": present,
+        "startedAt": previous["state"]["running"]["startedAt"],
+        "finishedAt": timestamp,
     }
     if fault.message:
-        ended["message"] = fault.message
-    wait = _back_off(cluster, was["restartCount"])
-    message = f"back-off {wait:g}s restarting failed container={was['name']}"
-    status = _waiting(was, "CrashLoopBackOff", message)
-    status["lastState"] = {"terminated": ended}
-    status["restartCount"] = was["restartCount"] + 1
-    event = PodEvent("BackOff", f"Back-off restarting failed container {was['name']}", warning=True)
+        terminated["message"] = fault.message
+    wait = _back_off(cluster, previous["restartCount"])
+    message = f"back-off {wait:g}s restarting failed container={previous['name']}"
+    status = _waiting(previous, "CrashLoopBackOff", message)
+    status["lastState"] = {"terminated": terminated}
+    status["restartCount"] = previous["restartCount"] + 1
+    event = PodEvent(
+        "BackOff", f"Back-off restarting failed container {previous['name']}", warning=True
+    )
     return Next(status, wait, [event])
 
 
-def _running(was: Object, image: Image, digest: str, *, ready: bool) -> Object:
-    running = was["state"].get("running") or {"startedAt": now()}
+def _running(previous: Object, image: Image, digest: str, *, ready: bool) -> Object:
+    running = previous["state"].get("running") or {"startedAt": now()}
     return {
-        **was,
+        **previous,
         "image": image.reference,
         "imageID": f"{image.repository}@{digest}",
         "ready": ready,
@@ -182,16 +192,21 @@ def _running(was: Object, image: Image, digest: str, *, ready: bool) -> Object:
     }
 
 
-def _completed(was: Object, image: Image) -> Object:
-    return {**stopped(was), "image": image.reference, "imageID": image.id, "ready": True}
+def _completed(previous: Object, image: Image) -> Object:
+    return {**stopped(previous), "image": image.reference, "imageID": image.id, "ready": True}
 
 
-def stopped(was: Object) -> Object:
-    """Return the status of a container that ended well."""
-    present = now()
-    begun = (was["state"].get("running") or {}).get("startedAt", present)
-    ended = {"exitCode": 0, "reason": "Completed", "startedAt": begun, "finishedAt": present}
-    return {**was, "ready": False, "started": False, "state": {"terminated": ended}}
+def stopped(previous: Object) -> Object:
+    """Return the status of a container that exited successfully."""
+    timestamp = now()
+    started_at = (previous["state"].get("running") or {}).get("startedAt", timestamp)
+    terminated = {
+        "exitCode": 0,
+        "reason": "Completed",
+        "startedAt": started_at,
+        "finishedAt": timestamp,
+    }
+    return {**previous, "ready": False, "started": False, "state": {"terminated": terminated}}
 
 
 def _started(name: str, image: Image) -> list[PodEvent]:

@@ -1,4 +1,4 @@
-"""The Deployment controller: a ReplicaSet per pod template, and the way from one to the next."""
+"""The Deployment controller, which creates a ReplicaSet per pod template and rolls between them."""
 
 import math
 from typing import Any
@@ -24,7 +24,7 @@ SOURCE = "deployment-controller"
 
 
 def reconcile(cluster: Cluster, deployment: Object) -> None:
-    """Move one Deployment one step on, and write down how it is."""
+    """Advance a Deployment by one step and update its status."""
     if "deletionTimestamp" in deployment["metadata"]:
         return
     rollout = Rollout(cluster, deployment)
@@ -38,7 +38,7 @@ def reconcile(cluster: Cluster, deployment: Object) -> None:
 
 
 class Rollout:
-    """One look at a Deployment and its ReplicaSets."""
+    """One reconciliation of a Deployment and its ReplicaSets."""
 
     def __init__(self, cluster: Cluster, deployment: Object) -> None:
         self.cluster = cluster
@@ -47,12 +47,15 @@ class Rollout:
         owned = cluster.store.owned_by(REPLICA_SET, deployment)
         self.owned = sorted(owned, key=revision_of)
         self.conditions: list[Object] = clone(deployment.get("status", {}).get("conditions", []))
-        self.new = next((each for each in self.owned if same_template(each, deployment)), None)
+        self.new = next(
+            (replica_set for replica_set in self.owned if same_template(replica_set, deployment)),
+            None,
+        )
 
     @property
     def old(self) -> list[Object]:
-        """The earlier revisions, oldest first."""
-        return [each for each in self.owned if each is not self.new]
+        """The ReplicaSets of earlier revisions, oldest first."""
+        return [replica_set for replica_set in self.owned if replica_set is not self.new]
 
     @property
     def most_unavailable(self) -> int:
@@ -68,8 +71,8 @@ class Rollout:
     # The new ReplicaSet
 
     def ensure_new(self) -> None:
-        """Create the ReplicaSet of the present template, or give the known one the revision."""
-        latest = max((revision_of(each) for each in self.old), default=0)
+        """Create the ReplicaSet for the current template, or give the existing one the latest revision."""
+        latest = max((revision_of(replica_set) for replica_set in self.old), default=0)
         if self.new is None:
             self._create_new(latest + 1)
         elif revision_of(self.new) <= latest:
@@ -84,14 +87,14 @@ class Rollout:
     def _create_new(self, revision: int) -> None:
         metadata = self.deployment["metadata"]
         template = clone(self.spec["template"])
-        short = template_hash(template)
-        labels = {**(template["metadata"].get("labels") or {}), HASH: short}
+        pod_hash = template_hash(template)
+        labels = {**(template["metadata"].get("labels") or {}), HASH: pod_hash}
         template["metadata"]["labels"] = labels
         selector = clone(self.spec["selector"])
-        selector["matchLabels"] = {**(selector.get("matchLabels") or {}), HASH: short}
+        selector["matchLabels"] = {**(selector.get("matchLabels") or {}), HASH: pod_hash}
         body: Object = {
             "metadata": {
-                "name": f"{metadata['name']}-{short}",
+                "name": f"{metadata['name']}-{pod_hash}",
                 "namespace": metadata["namespace"],
                 "labels": labels,
                 "annotations": {REVISION: str(revision), **self._amounts()},
@@ -114,11 +117,11 @@ class Rollout:
         self._tell_scaling(created, 0, created["spec"]["replicas"])
 
     def _room(self) -> int:
-        """How many pods may be added now."""
+        """Return how many pods can be added now."""
         if self.spec["strategy"]["type"] == "Recreate":
             return 0 if self._old_pods() else int(self.spec["replicas"])
-        wanted: int = sum(each["spec"]["replicas"] for each in self.owned)
-        return max(0, int(self.spec["replicas"]) + self.surge - wanted)
+        desired: int = sum(replica_set["spec"]["replicas"] for replica_set in self.owned)
+        return max(0, int(self.spec["replicas"]) + self.surge - desired)
 
     def _carry_revision(self, revision: int) -> None:
         annotations = self.deployment["metadata"].get("annotations") or {}
@@ -131,7 +134,7 @@ class Rollout:
             self.cluster.store, DEPLOYMENT, self.deployment, after, writing.CONTROLLER, "status"
         )
 
-    # Getting on
+    # Advancing the rollout
 
     def advance(self) -> None:
         if self.new is None:
@@ -146,8 +149,8 @@ class Rollout:
             self._forget_oldest()
 
     def _is_scaling(self) -> bool:
-        """Whether ``replicas`` itself was changed while only one ReplicaSet is in use."""
-        active = [each for each in self.owned if each["spec"]["replicas"]]
+        """Return whether ``replicas`` changed while only the new ReplicaSet is active."""
+        active = [replica_set for replica_set in self.owned if replica_set["spec"]["replicas"]]
         return active == [self.new] and active[0]["spec"]["replicas"] != self.spec["replicas"]
 
     def scale_alone(self) -> None:
@@ -155,58 +158,60 @@ class Rollout:
             self._scale(self.new, self.spec["replicas"])
 
     def _recreate(self) -> None:
-        for each in self.old:
-            self._scale(each, 0)
+        for replica_set in self.old:
+            self._scale(replica_set, 0)
         if self.new is not None and not self._old_pods():
             self._scale(self.new, self.spec["replicas"])
 
     def _old_pods(self) -> bool:
-        return any(self.cluster.store.owned_by(POD, each) for each in self.old)
+        return any(self.cluster.store.owned_by(POD, replica_set) for replica_set in self.old)
 
     def _roll(self) -> None:
         new = self._required_new()
-        wanted = new["spec"]["replicas"]
-        grown = min(self.spec["replicas"], wanted + self._room())
-        if grown != wanted:
+        desired = new["spec"]["replicas"]
+        grown = min(self.spec["replicas"], desired + self._room())
+        if grown != desired:
             self._scale(new, grown)
             return
-        least = self.spec["replicas"] - self.most_unavailable
-        total = sum(each["spec"]["replicas"] for each in self.owned)
-        not_yet = wanted - new.get("status", {}).get("availableReplicas", 0)
-        may_go = total - least - not_yet
-        may_go = self._drop(may_go, unhealthy_only=True)
-        serving = sum(each.get("status", {}).get("availableReplicas", 0) for each in self.owned)
-        self._drop(min(may_go, serving - least), unhealthy_only=False)
+        min_available = self.spec["replicas"] - self.most_unavailable
+        total = sum(replica_set["spec"]["replicas"] for replica_set in self.owned)
+        pending = desired - new.get("status", {}).get("availableReplicas", 0)
+        budget = total - min_available - pending
+        budget = self._drop(budget, unhealthy_only=True)
+        available = sum(
+            replica_set.get("status", {}).get("availableReplicas", 0) for replica_set in self.owned
+        )
+        self._drop(min(budget, available - min_available), unhealthy_only=False)
 
     def _required_new(self) -> Object:
-        if self.new is None:  # pragma: no cover -- advance() has looked
-            raise LookupError("no ReplicaSet of the present template")
+        if self.new is None:  # pragma: no cover -- checked by advance()
+            raise LookupError("no ReplicaSet matches the current template")
         return self.new
 
-    def _drop(self, may_go: int, *, unhealthy_only: bool) -> int:
-        """Scale old ReplicaSets down, oldest first; answer how many more may go."""
-        for each in self.old:
-            wanted = each["spec"]["replicas"]
-            serving = each.get("status", {}).get("availableReplicas", 0)
-            can_go = wanted - serving if unhealthy_only else wanted
-            going = min(may_go, can_go)
-            if going > 0:
-                self._scale(each, wanted - going)
-                may_go -= going
-        return may_go
+    def _drop(self, budget: int, *, unhealthy_only: bool) -> int:
+        """Scale down old ReplicaSets, oldest first, and return how many more pods can be removed."""
+        for replica_set in self.old:
+            desired = replica_set["spec"]["replicas"]
+            available = replica_set.get("status", {}).get("availableReplicas", 0)
+            removable = desired - available if unhealthy_only else desired
+            removed = min(budget, removable)
+            if removed > 0:
+                self._scale(replica_set, desired - removed)
+                budget -= removed
+        return budget
 
     def _forget_oldest(self) -> None:
-        spent = [each for each in self.old if not each["spec"]["replicas"]]
-        for each in spent[: max(0, len(spent) - self.spec["revisionHistoryLimit"])]:
-            metadata = each["metadata"]
+        empty = [replica_set for replica_set in self.old if not replica_set["spec"]["replicas"]]
+        for replica_set in empty[: max(0, len(empty) - self.spec["revisionHistoryLimit"])]:
+            metadata = replica_set["metadata"]
             self.cluster.store.remove(REPLICA_SET, metadata["namespace"], metadata["name"])
-            self.owned.remove(each)
+            self.owned.remove(replica_set)
 
     # Writing
 
     def _amounts(self) -> dict[str, str]:
-        wanted = self.spec["replicas"]
-        return {DESIRED: str(wanted), MOST: str(wanted + self.surge)}
+        desired = self.spec["replicas"]
+        return {DESIRED: str(desired), MOST: str(desired + self.surge)}
 
     def _scale(self, replica_set: Object, replicas: int) -> None:
         before = replica_set["spec"]["replicas"]
@@ -217,9 +222,9 @@ class Rollout:
     def _tell_scaling(self, replica_set: Object, before: int, after: int) -> None:
         if before == after:
             return
-        way = "up" if after > before else "down"
+        direction = "up" if after > before else "down"
         name = replica_set["metadata"]["name"]
-        message = f"Scaled {way} replica set {name} from {before} to {after}"
+        message = f"Scaled {direction} replica set {name} from {before} to {after}"
         store = self.cluster.store
         events.emit(store, DEPLOYMENT, self.deployment, "ScalingReplicaSet", message, source=SOURCE)
 
@@ -239,7 +244,7 @@ class Rollout:
 
     def counts(self) -> Object:
         def total(name: str, replica_sets: list[Object]) -> int:
-            return sum(each.get("status", {}).get(name, 0) for each in replica_sets)
+            return sum(replica_set.get("status", {}).get(name, 0) for replica_set in replica_sets)
 
         newest = [self.new] if self.new is not None else []
         return {
@@ -253,16 +258,16 @@ class Rollout:
     def write_status(self) -> None:
         counts = self.counts()
         before = self.deployment.get("status", {})
-        serving = counts["availableReplicas"]
-        enough = serving >= self.spec["replicas"] - self.most_unavailable
-        conditions.availability(self.conditions, available=enough)
+        available = counts["availableReplicas"]
+        is_available = available >= self.spec["replicas"] - self.most_unavailable
+        conditions.availability(self.conditions, available=is_available)
         if not self.spec.get("paused"):
             conditions.progress(self.conditions, before, self.deployment, counts)
         conditions.replica_failure(self.conditions, self.new)
         del counts["newReplicaSet"]
         status: Object = {"observedGeneration": self.deployment["metadata"]["generation"]}
         status |= {name: count for name, count in counts.items() if count}
-        if missing := self.spec["replicas"] - serving:
+        if missing := self.spec["replicas"] - available:
             status["unavailableReplicas"] = max(0, missing)
         status["conditions"] = self.conditions
         writing.update_status(self.cluster.store, DEPLOYMENT, self.deployment, status)

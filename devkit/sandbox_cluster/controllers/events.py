@@ -1,4 +1,4 @@
-"""Event objects: what the controllers and the nodes say about what they do."""
+"""Create and expire the Event objects that the controllers and the node emit."""
 
 import hashlib
 from datetime import UTC, datetime, timedelta
@@ -10,37 +10,37 @@ from devkit.sandbox_cluster.store import Store, now
 
 Object = dict[str, Any]
 KEPT = timedelta(hours=1)
-"""As the real API server keeps them."""
+"""The real API server's default event retention."""
 
 
 def emit(
     store: Store,
     resource: Resource,
-    about: Object,
+    involved: Object,
     reason: str,
     message: str,
     *,
     source: str = "kubelet",
     warning: bool = False,
 ) -> None:
-    """Tell something about an object; the same again only counts up."""
-    body = written(resource, about, reason, message, source=source, warning=warning)
+    """Emit an event about an object. A repeated event increments the existing event's count."""
+    body = written(resource, involved, reason, message, source=source, warning=warning)
     metadata = body["metadata"]
-    known = store.find(EVENT, metadata["namespace"], metadata["name"])
-    if known is None:
+    existing = store.find(EVENT, metadata["namespace"], metadata["name"])
+    if existing is None:
         writing.create(store, EVENT, body, source)
         return
-    again = {**known, "count": known["count"] + 1, "lastTimestamp": body["lastTimestamp"]}
-    writing.update(store, EVENT, known, again, source)
+    updated = {**existing, "count": existing["count"] + 1, "lastTimestamp": body["lastTimestamp"]}
+    writing.update(store, EVENT, existing, updated, source)
 
 
 def written(
-    resource: Resource, about: Object, reason: str, message: str, *, source: str, warning: bool
+    resource: Resource, involved: Object, reason: str, message: str, *, source: str, warning: bool
 ) -> Object:
-    """Write an event; the same about the same has the same name."""
-    metadata = about["metadata"]
+    """Build an event. Identical events about the same object get the same name."""
+    metadata = involved["metadata"]
     namespace = metadata.get("namespace") or "default"
-    present = now()
+    timestamp = now()
     identity = f"{metadata['uid']} {source} {reason} {message}".encode()
     return {
         "metadata": {
@@ -59,8 +59,8 @@ def written(
         "reason": reason,
         "message": message,
         "count": 1,
-        "firstTimestamp": present,
-        "lastTimestamp": present,
+        "firstTimestamp": timestamp,
+        "lastTimestamp": timestamp,
         "eventTime": None,
         "source": {"component": source},
         "reportingComponent": source,

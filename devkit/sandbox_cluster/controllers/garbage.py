@@ -1,4 +1,4 @@
-"""Removal of what is left over: dependents without an owner, namespaces that are going."""
+"""Garbage collection of ownerless dependents and terminating namespaces."""
 
 from typing import Any
 
@@ -12,10 +12,10 @@ ORPHAN = "orphan"
 
 
 def collect(store: Store, touched: set[str]) -> None:
-    """Remove whatever has lost every owner, and finish what waits for its dependents.
+    """Delete objects whose owners are all gone, and finalize owners that wait for their dependents.
 
     Args:
-        touched: the uids of what has changed. What it owns, or owned, is looked at too.
+        touched: the UIDs of changed objects. Their current and former dependents are checked too.
     """
     uids = touched | store.dependents(touched)
     for resource in BY_KEY.values():
@@ -37,59 +37,59 @@ def _finish_owner(store: Store, resource: Resource, owner: Object) -> None:
         for kind, body in dependents:
             remove(store, kind, body)
         return
-    left = [each for each in finalizers if each not in {FOREGROUND, ORPHAN}]
-    metadata = {**owner["metadata"], "finalizers": left}
+    remaining = [finalizer for finalizer in finalizers if finalizer not in {FOREGROUND, ORPHAN}]
+    metadata = {**owner["metadata"], "finalizers": remaining}
     finish(store, resource, {**owner, "metadata": metadata})
 
 
 def _disown(store: Store, resource: Resource, body: Object, owner: Object) -> None:
-    present = store.find(resource, body["metadata"].get("namespace", ""), body["metadata"]["name"])
-    if present is None:
+    current = store.find(resource, body["metadata"].get("namespace", ""), body["metadata"]["name"])
+    if current is None:
         return
     references = [
-        each
-        for each in present["metadata"]["ownerReferences"]
-        if each["uid"] != owner["metadata"]["uid"]
+        reference
+        for reference in current["metadata"]["ownerReferences"]
+        if reference["uid"] != owner["metadata"]["uid"]
     ]
-    metadata = {**present["metadata"], "ownerReferences": references}
-    store.update(resource, {**present, "metadata": metadata})
+    metadata = {**current["metadata"], "ownerReferences": references}
+    store.update(resource, {**current, "metadata": metadata})
 
 
 def remove(store: Store, resource: Resource, body: Object) -> None:
-    """Delete in the background: pods are stopped by their node, the rest goes at once."""
+    """Delete in the background. The node stops pods, and objects without finalizers go immediately."""
     metadata = body["metadata"]
-    present = store.find(resource, metadata.get("namespace", ""), metadata["name"])
-    if present is None:
+    current = store.find(resource, metadata.get("namespace", ""), metadata["name"])
+    if current is None:
         return
-    if resource == POD or present["metadata"].get("finalizers"):
-        writing.begin_deletion(store, resource, present)
+    if resource == POD or current["metadata"].get("finalizers"):
+        writing.begin_deletion(store, resource, current)
     else:
         store.remove(resource, metadata.get("namespace", ""), metadata["name"])
 
 
 def finish(store: Store, resource: Resource, body: Object) -> Object:
-    """Write an object that is going; with its last finalizer gone it is removed."""
+    """Save an object, and remove it if it is terminating and has no finalizers left."""
     metadata = body["metadata"]
     updated = store.update(resource, body)
-    going = "deletionTimestamp" in metadata and resource not in {POD, NAMESPACE}
-    if going and not metadata.get("finalizers"):
+    is_terminating = "deletionTimestamp" in metadata and resource not in {POD, NAMESPACE}
+    if is_terminating and not metadata.get("finalizers"):
         return store.remove(resource, metadata.get("namespace", ""), metadata["name"])
     return updated
 
 
 def empty_namespaces(store: Store) -> None:
-    """Remove what is in a namespace that is going, then the namespace."""
+    """Delete the contents of each terminating namespace, and then the namespace."""
     for namespace in store.all(NAMESPACE):
         if "deletionTimestamp" not in namespace["metadata"]:
             continue
         name = namespace["metadata"]["name"]
-        left = [
+        remaining = [
             (resource, body)
             for key in list(store.objects)
             if (resource := BY_KEY[key]).namespaced
             for body in store.all(resource, name)
         ]
-        for resource, body in left:
+        for resource, body in remaining:
             remove(store, resource, body)
-        if not left:
+        if not remaining:
             store.remove(NAMESPACE, "", name)

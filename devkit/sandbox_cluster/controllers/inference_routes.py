@@ -1,8 +1,9 @@
-"""The route by which requests reach an InferenceService, and their parts of canaries.
+"""The HTTPRoute of an InferenceService, including the traffic weights of its canaries.
 
-KServe makes an ``HTTPRoute`` where it is set up with the Gateway API. What follows its release 0.20.0 gives
-each canary that is ready its weight in it (``applyCanaryWeights`` in ``httproute_reconciler.go``). The fault
-``unsplit_routes`` is 0.20.0 itself, which gives them none, and ``no_routes`` a KServe with an Ingress.
+KServe creates an ``HTTPRoute`` when it is configured for the Gateway API. Versions after 0.20.0
+give each ready canary a weight (``applyCanaryWeights`` in ``httproute_reconciler.go``). The
+``unsplit_routes`` fault simulates 0.20.0, which sets no weights, and ``no_routes`` simulates KServe
+with an Ingress.
 """
 
 from typing import Any
@@ -20,8 +21,8 @@ _ALL = 100
 
 
 def reconcile(cluster: Cluster, service: Object, status: Object, predictor: str) -> None:
-    """Lead requests to the predictor once it is ready, and let the gateway take the route."""
-    ready = {each["type"]: each["status"] for each in status["conditions"]}
+    """Route requests to the predictor once it is ready, and mark the route as accepted."""
+    ready = {condition["type"]: condition["status"] for condition in status["conditions"]}
     if ready.get("PredictorReady") != "True":
         return
     if cluster.faults.has("no_routes"):
@@ -35,21 +36,25 @@ def reconcile(cluster: Cluster, service: Object, status: Object, predictor: str)
 
 
 def remove(cluster: Cluster, service: Object) -> None:
-    """Take the route away."""
-    for each in cluster.store.owned_by(HTTP_ROUTE, service):
-        garbage.remove(cluster.store, HTTP_ROUTE, each)
+    """Delete the service's route."""
+    for route in cluster.store.owned_by(HTTP_ROUTE, service):
+        garbage.remove(cluster.store, HTTP_ROUTE, route)
 
 
 def _weighted(service: Object, status: Object, predictor: str) -> list[Object]:
-    ready = {each["name"] for each in status.get("canaryStatuses") or [] if each["ready"]}
-    parts = {
+    ready = {
+        canary_status["name"]
+        for canary_status in status.get("canaryStatuses") or []
+        if canary_status["ready"]
+    }
+    canary_weights = {
         f"{service['metadata']['name']}-{canary['predictor']['name']}-predictor": canary[
             "trafficPercent"
         ]
         for canary in inference.canaries_of(service)
         if canary["predictor"]["name"] in ready
     }
-    weights = {predictor: _ALL - sum(parts.values()), **parts}
+    weights = {predictor: _ALL - sum(canary_weights.values()), **canary_weights}
     return [
         {"kind": "Service", "name": name, "port": _PORT, "weight": weight}
         for name, weight in weights.items()
@@ -75,7 +80,7 @@ def _put(cluster: Cluster, service: Object, spec: Object) -> None:
 
 
 def _accept(cluster: Cluster, route: Object) -> None:
-    """Say as a gateway that this state of the route is in force."""
+    """Report, as the gateway would, that this generation of the route is accepted."""
     conditions = [
         {"type": kind, "status": "True", "observedGeneration": route["metadata"]["generation"]}
         for kind in ("Accepted", "ResolvedRefs")

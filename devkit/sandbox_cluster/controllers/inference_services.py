@@ -1,6 +1,6 @@
-"""The InferenceService controller: Deployments for the predictor, its canaries and revisions, and a route.
+"""The InferenceService controller, which manages predictors, canaries, revisions and the route.
 
-After kserve/kserve (master at aaac4e294dae, which follows v0.20.0):
+Modeled on kserve/kserve (master at aaac4e294dae, after v0.20.0):
 ``pkg/controller/v1beta1/inferenceservice/components/predictor.go`` and ``reconcilers/ingress``.
 """
 
@@ -26,7 +26,7 @@ _CONTAINER = "kserve-container"
 
 
 def reconcile(cluster: Cluster, service: Object) -> None:
-    """Move one service one step on, and write down how it is."""
+    """Advance an InferenceService by one step and update its status."""
     if "deletionTimestamp" in service["metadata"]:
         return
     if inference.is_stopped(service):
@@ -36,10 +36,10 @@ def reconcile(cluster: Cluster, service: Object) -> None:
         return
     try:
         status = _reconcile(cluster, service)
-    except Unserved as problem:
-        # What serves already goes on; of a canary the status says nothing, only the event does.
-        _tell(cluster, service, problem.message)
-        status = serving_status.unserved(service, problem)
+    except Unserved as error:
+        # Existing pods keep serving. A canary's error appears only in the event, not in the status.
+        _tell(cluster, service, error.message)
+        status = serving_status.unserved(service, error)
     _write(cluster, service, status)
 
 
@@ -54,11 +54,11 @@ def _write(cluster: Cluster, service: Object, status: Object) -> None:
 
 
 def _tell(cluster: Cluster, service: Object, message: str) -> None:
-    """Say it once: the controller is run again whenever the cluster looks at everything."""
+    """Emit a warning event only once, because the controller reruns on every full resync."""
     recorded = cluster.store.all(EVENT, service["metadata"]["namespace"])
     uid = service["metadata"]["uid"]
     if not any(
-        each["involvedObject"]["uid"] == uid and each["message"] == message for each in recorded
+        event["involvedObject"]["uid"] == uid and event["message"] == message for event in recorded
     ):
         store = cluster.store
         events.emit(
@@ -66,11 +66,11 @@ def _tell(cluster: Cluster, service: Object, message: str) -> None:
         )
 
 
-# Standard: a Deployment for the predictor, and one for every canary beside it
+# Standard mode: one Deployment for the predictor and one for each canary
 
 
 def name_of(service: Object, predictor: Object) -> str:
-    """Name a predictor's Deployment: ``{service}[-{predictor}]-predictor``."""
+    """Return the name of a predictor's Deployment: ``{service}[-{predictor}]-predictor``."""
     middle = f"-{predictor['name']}" if predictor.get("name") else ""
     return f"{service['metadata']['name']}{middle}-predictor"
 
@@ -79,18 +79,21 @@ def _reconcile_standard(cluster: Cluster, service: Object) -> Object:
     stable = clone(inference.predictor_of(service))
     runtime = inference.runtime_of(stable)
     stable["model"] = {**inference.model_of(stable), "runtime": runtime}
-    beside = [
-        _make_canary(cluster, service, stable, each) for each in inference.canaries_of(service)
+    canaries = [
+        _make_canary(cluster, service, stable, canary_spec)
+        for canary_spec in inference.canaries_of(service)
     ]
-    ready = [replicas for _, child, replicas in beside if serving_status.is_ready_canary(child)]
+    ready = [replicas for _, child, replicas in canaries if serving_status.is_ready_canary(child)]
     if ready and stable.get("minReplicas") is not None:
-        # Each pod of a canary that is ready is taken away from the predictor.
+        # Each ready canary pod replaces one predictor pod.
         stable["minReplicas"] = max(stable["minReplicas"] - sum(ready), 1)
     name = name_of(service, stable)
     child = _ensure(cluster, service, name, stable, {})
-    _keep_only(cluster, service, {name, *(each["metadata"]["name"] for _, each, _ in beside)})
+    _keep_only(
+        cluster, service, {name, *(deployment["metadata"]["name"] for _, deployment, _ in canaries)}
+    )
     status = serving_status.of_standard(
-        cluster, service, child, [(canary, each) for canary, each, _ in beside]
+        cluster, service, child, [(canary, deployment) for canary, deployment, _ in canaries]
     )
     inference_routes.reconcile(cluster, service, status, name)
     return status
@@ -99,28 +102,28 @@ def _reconcile_standard(cluster: Cluster, service: Object) -> Object:
 def _make_canary(
     cluster: Cluster, service: Object, stable: Object, canary: Object
 ) -> tuple[Object, Object, int]:
-    """Make a canary's Deployment. What it leaves out it has from the predictor, its runtime too."""
+    """Create a canary's Deployment. It inherits unset fields, including the runtime, from the predictor."""
     replicas = canary["predictor"].get("minReplicas")
     if replicas is None:
-        wanted = stable.get("minReplicas")
-        replicas = -(-(1 if wanted is None else wanted) * canary["trafficPercent"] // 100)
+        desired = stable.get("minReplicas")
+        replicas = -(-(1 if desired is None else desired) * canary["trafficPercent"] // 100)
     predictor = _merged(stable, canary["predictor"]) | {"minReplicas": replicas}
     name = predictor["name"]
     try:
         inference.runtime_of(predictor)
-    except Unserved as problem:
+    except Unserved as error:
         raise Unserved(
             "fails to reconcile canary deployments: fails to build resources for canary "
-            f"{name}: {problem.message}"
-        ) from problem
+            f"{name}: {error.message}"
+        ) from error
     child = _ensure(cluster, service, name_of(service, predictor), predictor, {})
     return canary, child, replicas
 
 
-def _merged(under: Object, over: Object) -> Object:
-    """Lay one object over another as Go's ``mergo`` does: what is empty does not count."""
-    merged = dict(under)
-    for name, value in over.items():
+def _merged(base: Object, overrides: Object) -> Object:
+    """Merge two objects as Go's ``mergo`` does, ignoring empty override values."""
+    merged = dict(base)
+    for name, value in overrides.items():
         if isinstance(value, dict) and isinstance(merged.get(name), dict):
             merged[name] = _merged(merged[name], value)
         elif value not in ("", None, 0, [], {}):
@@ -131,7 +134,7 @@ def _merged(under: Object, over: Object) -> Object:
 def _ensure(
     cluster: Cluster, service: Object, name: str, predictor: Object, labels: dict[str, str]
 ) -> Object:
-    """Make one Deployment run one predictor."""
+    """Create or update the Deployment for a predictor."""
     store, namespace = cluster.store, service["metadata"]["namespace"]
     spec = _deployment_spec(service, name, predictor, labels)
     live = store.find(DEPLOYMENT, namespace, name)
@@ -154,18 +157,22 @@ def _ensure(
     return live
 
 
-def _differs(live: Object, wanted: Object) -> bool:
-    theirs = writing.prepared(DEPLOYMENT, {"metadata": {}, "spec": wanted})["spec"]
-    return any(live[name] != theirs[name] for name in ("replicas", "template"))
+def _differs(live: Object, desired: Object) -> bool:
+    defaulted = writing.prepared(DEPLOYMENT, {"metadata": {}, "spec": desired})["spec"]
+    return any(live[name] != defaulted[name] for name in ("replicas", "template"))
 
 
 def _deployment_spec(
     service: Object, name: str, predictor: Object, labels: dict[str, str]
 ) -> Object:
-    address = inference.address_of(predictor)
+    storage_uri = inference.address_of(predictor)
     format_name = (inference.model_of(predictor).get("modelFormat") or {}).get("name") or "custom"
-    marks = dict((service["metadata"].get("annotations") or {}).items())
-    annotations = {**marks, SOURCE: address, **(predictor.get("annotations") or {})}
+    service_annotations = dict((service["metadata"].get("annotations") or {}).items())
+    annotations = {
+        **service_annotations,
+        SOURCE: storage_uri,
+        **(predictor.get("annotations") or {}),
+    }
     selector = {"app": f"isvc.{name}"}
     replicas = predictor.get("minReplicas")
     return {
@@ -187,7 +194,7 @@ def _deployment_spec(
                     {
                         "name": "storage-initializer",
                         "image": _INIT,
-                        "args": [address, "/mnt/models"],
+                        "args": [storage_uri, "/mnt/models"],
                     }
                 ],
                 "containers": [
@@ -199,57 +206,60 @@ def _deployment_spec(
 
 
 def _keep_only(cluster: Cluster, service: Object, names: set[str]) -> None:
-    """Remove the Deployments of predictors that are no more."""
-    for each in cluster.store.owned_by(DEPLOYMENT, service):
-        if each["metadata"]["name"] not in names:
-            garbage.remove(cluster.store, DEPLOYMENT, each)
+    """Delete the service's Deployments that are not in ``names``."""
+    for deployment in cluster.store.owned_by(DEPLOYMENT, service):
+        if deployment["metadata"]["name"] not in names:
+            garbage.remove(cluster.store, DEPLOYMENT, deployment)
 
 
-# Knative: a revision for every state of the predictor, and the traffic between two of them
+# Knative mode: a revision per predictor spec, with traffic split between two revisions
 
 
 def _reconcile_revisions(cluster: Cluster, service: Object) -> Object:
-    known = clone((service.get("status") or {}).get("components", {}).get("predictor") or {})
+    component = clone((service.get("status") or {}).get("components", {}).get("predictor") or {})
     predictor = inference.predictor_of(service)
     inference.runtime_of(predictor)
-    wanted = {name: value for name, value in predictor.items() if name != "canaryTrafficPercent"}
-    latest = _latest_revision(cluster, service, known, wanted)
-    known["latestCreatedRevision"] = latest
-    child = _ensure(cluster, service, f"{latest}-deployment", wanted, {REVISION_LABEL: latest})
+    desired = {name: value for name, value in predictor.items() if name != "canaryTrafficPercent"}
+    latest = _latest_revision(cluster, service, component, desired)
+    component["latestCreatedRevision"] = latest
+    child = _ensure(cluster, service, f"{latest}-deployment", desired, {REVISION_LABEL: latest})
     is_ready = serving_status.is_complete(child)
     if is_ready:
-        known["latestReadyRevision"] = latest
-    _split(known, predictor.get("canaryTrafficPercent"), is_ready=is_ready)
-    used = {each["revisionName"] for each in known.get("traffic") or []} | {latest}
-    used |= {known[key] for key in ("latestRolledoutRevision",) if known.get(key)}
-    _keep_only(cluster, service, {f"{each}-deployment" for each in used})
-    return serving_status.of_revisions(cluster, service, child, known)
+        component["latestReadyRevision"] = latest
+    _split(component, predictor.get("canaryTrafficPercent"), is_ready=is_ready)
+    used = {target["revisionName"] for target in component.get("traffic") or []} | {latest}
+    used |= {component[key] for key in ("latestRolledoutRevision",) if component.get(key)}
+    _keep_only(cluster, service, {f"{revision}-deployment" for revision in used})
+    return serving_status.of_revisions(cluster, service, child, component)
 
 
-def _latest_revision(cluster: Cluster, service: Object, known: Object, wanted: Object) -> str:
-    """Answer the revision of this state of the predictor; a new one for a new state."""
-    name = known.get("latestCreatedRevision") or ""
+def _latest_revision(cluster: Cluster, service: Object, component: Object, desired: Object) -> str:
+    """Return the revision name for this predictor spec, using a new name if the spec changed."""
+    name = component.get("latestCreatedRevision") or ""
     live = cluster.store.find(DEPLOYMENT, service["metadata"]["namespace"], f"{name}-deployment")
     if live is not None:
-        spec = _deployment_spec(service, f"{name}-deployment", wanted, {REVISION_LABEL: name})
+        spec = _deployment_spec(service, f"{name}-deployment", desired, {REVISION_LABEL: name})
         if not _differs(live["spec"], spec):
             return str(name)
     number = int(name.rpartition("-")[2] or 0) + 1
     return f"{service['metadata']['name']}-predictor-{number:05d}"
 
 
-def _split(known: Object, percent: int | None, *, is_ready: bool) -> None:
-    """Decide who gets which part of the traffic, once the latest revision is ready."""
-    latest, rolled_out = known["latestCreatedRevision"], known.get("latestRolledoutRevision")
+def _split(component: Object, percent: int | None, *, is_ready: bool) -> None:
+    """Split the traffic between revisions once the latest revision is ready."""
+    latest, rolled_out = (
+        component["latestCreatedRevision"],
+        component.get("latestRolledoutRevision"),
+    )
     if not is_ready:
         return
     if percent is None or rolled_out in {None, latest}:
         if rolled_out != latest:
-            known["previousRolledoutRevision"] = rolled_out or ""
-        known["latestRolledoutRevision"] = latest
-        known["traffic"] = [{"revisionName": latest, "latestRevision": True, "percent": 100}]
+            component["previousRolledoutRevision"] = rolled_out or ""
+        component["latestRolledoutRevision"] = latest
+        component["traffic"] = [{"revisionName": latest, "latestRevision": True, "percent": 100}]
         return
-    known["traffic"] = [
+    component["traffic"] = [
         {"revisionName": latest, "latestRevision": True, "percent": percent},
         {
             "revisionName": rolled_out,

@@ -1,4 +1,4 @@
-"""The loop that runs the controllers whenever something changed or falls due."""
+"""The loop that runs the controllers when an object changes or a timer expires."""
 
 import asyncio
 import logging
@@ -33,11 +33,11 @@ Reconcile = Callable[[Cluster, Object], None]
 logger = logging.getLogger(__name__)
 
 IDLE = 1.0
-"""How often to look even if nothing changed: deadlines pass without an event. Seconds."""
+"""Minimum interval between full resyncs, which catch deadlines that pass without an event."""
 SELDOM = 10
-"""What share of the time, at most one in so many, goes into looking at everything."""
+"""The interval between full resyncs is at least this multiple of a resync's duration."""
 ROUNDS = 20
-"""How many steps in a row a test's clock may stand still for."""
+"""Maximum number of consecutive steps in ``settle()``."""
 
 CONTROLLERS: tuple[tuple[Reconcile, Resource], ...] = (
     (inference_services.reconcile, INFERENCE_SERVICE),
@@ -54,7 +54,7 @@ def _uid(body: Object) -> str:
 
 
 class Controllers:
-    """Every controller, in turn, over the whole cluster."""
+    """Runs all controllers in turn."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
@@ -64,19 +64,22 @@ class Controllers:
         self._full_at = 0.0
 
     def settle(self) -> None:
-        """Run the controllers until none of them has anything more to do at this moment."""
+        """Run the controllers until they make no more changes at the current time."""
         for _ in range(ROUNDS):
             if not self.step():
                 return
 
     def step(self) -> bool:
-        """Run every controller once; return whether one of them wrote anything.
+        """Run every controller once and return whether anything changed.
 
-        Each looks at what was touched since it looked last, and once a second at everything; less often in
-        a cluster so large that this would be most of its work.
+        Controllers process the objects that changed since the last step. A full resync runs once a
+        second, or less often in a large cluster.
         """
-        store, began = self.cluster.store, self.cluster.clock()
-        before, is_full = store.revision, began >= self._full_at or self._seen < store.compacted
+        store, started_at = self.cluster.store, self.cluster.clock()
+        before, is_full = (
+            store.revision,
+            started_at >= self._full_at or self._seen < store.compacted,
+        )
         touched = self._everything() if is_full else self._touched()
         self._seen = before
         garbage.empty_namespaces(store)
@@ -86,37 +89,39 @@ class Controllers:
         self.node.step(touched)
         if is_full:
             events.expire(store)
-            took = self.cluster.clock() - began
-            self._full_at = began + max(IDLE, took * SELDOM)
+            duration = self.cluster.clock() - started_at
+            self._full_at = started_at + max(IDLE, duration * SELDOM)
         return store.revision != before
 
     def _everything(self) -> set[str]:
-        """Return the uids of all that somebody looks after."""
+        """Return the UIDs of all objects except events."""
         kinds = self.cluster.store.objects.items()
-        return {_uid(body) for key, kept in kinds if key != EVENT.key for body in kept.values()}
+        return {
+            _uid(body) for key, objects in kinds if key != EVENT.key for body in objects.values()
+        }
 
     def _touched(self) -> set[str]:
-        """Return the uids of what has changed, and of its owners up to the first."""
+        """Return the UIDs of changed objects and of all their direct and indirect owners."""
         store = self.cluster.store
-        found: set[str] = set()
-        ahead = [change.object for change in store.since(self._seen)]
-        while ahead:
-            body = ahead.pop()
-            if _uid(body) not in found:
-                found.add(_uid(body))
-                ahead += store.owners(body)
-        return found
+        uids: set[str] = set()
+        pending = [change.object for change in store.since(self._seen)]
+        while pending:
+            body = pending.pop()
+            if _uid(body) not in uids:
+                uids.add(_uid(body))
+                pending += store.owners(body)
+        return uids
 
     def _reconcile(self, reconcile: Reconcile, objects: Iterable[Object]) -> None:
-        """Run one controller. What it stumbles over is left alone until it is changed."""
+        """Run one controller. An object that causes an exception is skipped until it changes."""
         for body in objects:
             uid, revision = body["metadata"]["uid"], body["metadata"]["resourceVersion"]
             if self._stumbled.get(uid) == revision:
                 continue
             try:
                 reconcile(self.cluster, body)
-            except Exception:  # one bad object must not stop every other one
-                logger.exception("A controller stumbled over %s", body["metadata"]["name"])
+            except Exception:  # one bad object must not block the others
+                logger.exception("A controller failed to reconcile %s", body["metadata"]["name"])
                 self._stumbled[uid] = revision
 
     def seconds_to_next(self) -> float:
@@ -126,12 +131,12 @@ class Controllers:
         return min(IDLE, max(0.0, due - self.cluster.clock()))
 
     async def run(self, snapshot: Snapshot) -> None:
-        """Run until cancelled."""
+        """Run until canceled."""
         with self.cluster.store.listening() as changed:
             while True:
                 changed.clear()
                 if not self.cluster.paused and self.step():
-                    await asyncio.sleep(0)  # whoever asks or watches has a turn between
+                    await asyncio.sleep(0)  # let requests and watches run between steps
                     continue
                 if not self.cluster.paused:
                     await snapshot.keep()

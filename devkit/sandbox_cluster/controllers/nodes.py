@@ -1,4 +1,4 @@
-"""The node: takes pods, pulls their images, starts their containers, or says why it cannot."""
+"""The simulated node, which accepts pods, pulls images, starts containers and reports failures."""
 
 from dataclasses import dataclass, field
 from typing import Any
@@ -14,7 +14,7 @@ NODE = "sandbox-node-1"
 
 @dataclass
 class Life:
-    """What the node remembers of a pod: when to look again, and how often each image was tried."""
+    """A pod's next sync time and the number of start attempts for each container."""
 
     due: float | None
     attempts: dict[str, int] = field(default_factory=dict)
@@ -22,52 +22,52 @@ class Life:
 
 
 class Node:
-    """The only node. Its memory is its own: after a restart it looks at every pod again."""
+    """The cluster's only node. Its state is not saved, so it resyncs every pod after a restart."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._lives: dict[str, Life] = {}
 
     def next_due(self) -> float | None:
-        """Answer when the next pod needs a look, by the cluster's clock."""
+        """Return the next time, on the cluster's clock, at which a pod needs a sync."""
         return min(
-            (life.due for life in self._lives.values() if life.due is not None), default=None
+            (state.due for state in self._lives.values() if state.due is not None), default=None
         )
 
     def step(self, touched: set[str]) -> None:
-        """Look after the pods that have changed or are due."""
-        store, present = self._cluster.store, self._cluster.clock()
-        for uid in [each for each in self._lives if not store.has(each)]:
+        """Sync the pods that changed or are due."""
+        store, current_time = self._cluster.store, self._cluster.clock()
+        for uid in [tracked_uid for tracked_uid in self._lives if not store.has(tracked_uid)]:
             del self._lives[uid]
-        lives = self._lives.items()
-        due = {uid for uid, life in lives if life.due is not None and life.due <= present}
+        states = self._lives.items()
+        due = {uid for uid, state in states if state.due is not None and state.due <= current_time}
         for pod in store.called(POD, touched | due):
             self._look_at(pod)
 
     def _look_at(self, pod: Object) -> None:
-        present, pace = self._cluster.clock(), self._cluster.pace
+        current_time, timings = self._cluster.clock(), self._cluster.pace
         uid = pod["metadata"]["uid"]
         if "deletionTimestamp" in pod["metadata"]:
-            life = self._lives.setdefault(uid, Life(due=None))
-            if not life.stopping:
-                life.stopping = True
-                life.due = present + pace.stop
+            state = self._lives.setdefault(uid, Life(due=None))
+            if not state.stopping:
+                state.stopping = True
+                state.due = current_time + timings.stop
                 self._tell_killing(pod)
-            elif life.due is not None and life.due <= present:
+            elif state.due is not None and state.due <= current_time:
                 self._finish(pod)
             return
         if uid not in self._lives:
             is_settled = pods.is_settled(pod)
-            self._lives[uid] = Life(due=None if is_settled else present + pace.start)
+            self._lives[uid] = Life(due=None if is_settled else current_time + timings.start)
             if not pod["spec"].get("nodeName"):
                 self._take(pod)
             return
-        life = self._lives[uid]
-        if life.due is not None and life.due <= present:
-            self._advance(pod, life)
+        state = self._lives[uid]
+        if state.due is not None and state.due <= current_time:
+            self._advance(pod, state)
 
     def _take(self, pod: Object) -> None:
-        """Schedule a pod here: it has containers that are being created."""
+        """Bind a pod to this node and report its containers as being created."""
         store = self._cluster.store
         bound = {
             **pod,
@@ -81,13 +81,13 @@ class Node:
         message = f"Successfully assigned {metadata['namespace']}/{metadata['name']} to {NODE}"
         events.emit(store, POD, bound, "Scheduled", message, source="default-scheduler")
 
-    def _advance(self, pod: Object, life: Life) -> None:
-        """Write down what became of its containers, and when to look again."""
-        report = pods.looked_after(self._cluster, pod, life.attempts)
+    def _advance(self, pod: Object, state: Life) -> None:
+        """Update the pod's container statuses and schedule its next sync."""
+        report = pods.looked_after(self._cluster, pod, state.attempts)
         store = self._cluster.store
         for event in report.events:
             events.emit(store, POD, pod, event.reason, event.message, warning=event.warning)
-        life.due = None if report.wait is None else self._cluster.clock() + report.wait
+        state.due = None if report.wait is None else self._cluster.clock() + report.wait
         writing.update_status(store, POD, pod, report.status, writing.NODE)
 
     def _tell_killing(self, pod: Object) -> None:

@@ -1,7 +1,7 @@
-"""StatefulSets and DaemonSets: pods of their own, replaced one after the other.
+"""The StatefulSet and DaemonSet controllers, which own pods directly and replace them one by one.
 
-As kubernetes/pkg/controller/statefulset/stateful_set_control.go and daemon/update.go do, for one node and
-without volumes. Pods carry the revision that they were made of.
+Modeled on kubernetes/pkg/controller/statefulset/stateful_set_control.go and daemon/update.go, for
+one node and without volumes. Each pod is labeled with its revision.
 """
 
 from typing import Any
@@ -24,7 +24,7 @@ GENERATION = "pod-template-generation"
 
 
 def reconcile_stateful_set(cluster: Cluster, owner: Object) -> None:
-    """Move a StatefulSet one step on, and count its pods."""
+    """Advance a StatefulSet by one step and update its status."""
     if "deletionTimestamp" in owner["metadata"]:
         return
     name, spec = owner["metadata"]["name"], owner["spec"]
@@ -50,17 +50,17 @@ def reconcile_stateful_set(cluster: Cluster, owner: Object) -> None:
 
 
 def _step(cluster: Cluster, owner: Object, revision: str) -> None:
-    """Create what is missing in order, then replace the last pod that is of another revision."""
+    """Create missing pods in order, then replace the outdated pod with the highest ordinal."""
     name, spec = owner["metadata"]["name"], owner["spec"]
     pods = {pod["metadata"]["name"]: pod for pod in cluster.store.owned_by(POD, owner)}
     if any("deletionTimestamp" in pod["metadata"] for pod in pods.values()):
         return
-    wanted = [f"{name}-{number}" for number in range(spec["replicas"])]
-    for number, each in enumerate(wanted):
-        if each not in pods:
+    desired_names = [f"{name}-{number}" for number in range(spec["replicas"])]
+    for number, pod_name in enumerate(desired_names):
+        if pod_name not in pods:
             labels = {
                 REVISION: revision,
-                "statefulset.kubernetes.io/pod-name": each,
+                "statefulset.kubernetes.io/pod-name": pod_name,
                 "apps.kubernetes.io/pod-index": str(number),
             }
             create_pod(
@@ -68,33 +68,39 @@ def _step(cluster: Cluster, owner: Object, revision: str) -> None:
                 STATEFUL_SET,
                 owner,
                 source="statefulset-controller",
-                name=each,
+                name=pod_name,
                 labels=labels,
             )
             return
         # With OrderedReady, any unready pod blocks the update, even one of an outdated revision.
         is_ordered = spec["podManagementPolicy"] == "OrderedReady"
-        if not is_ready(pods[each]) and (is_ordered or _label(pods[each], REVISION) == revision):
+        if not is_ready(pods[pod_name]) and (
+            is_ordered or _label(pods[pod_name], REVISION) == revision
+        ):
             return
-    surplus = sorted(set(pods) - set(wanted), key=lambda each: int(each.rpartition("-")[2]))
+    surplus = sorted(
+        set(pods) - set(desired_names), key=lambda pod_name: int(pod_name.rpartition("-")[2])
+    )
     rolling = spec["updateStrategy"]["type"] == "RollingUpdate"
     partition = (spec["updateStrategy"].get("rollingUpdate") or {}).get("partition", 0)
     old = [
-        each for each in wanted[partition:] if rolling and _label(pods[each], REVISION) != revision
+        pod_name
+        for pod_name in desired_names[partition:]
+        if rolling and _label(pods[pod_name], REVISION) != revision
     ]
-    for each in (surplus or old)[-1:]:
-        writing.begin_deletion(cluster.store, POD, pods[each])
+    for pod_name in (surplus or old)[-1:]:
+        writing.begin_deletion(cluster.store, POD, pods[pod_name])
 
 
 def reconcile_daemon_set(cluster: Cluster, owner: Object) -> None:
-    """Keep one pod of the present template on the one node."""
+    """Keep one pod with the current template running on the node."""
     if "deletionTimestamp" in owner["metadata"]:
         return
     generation = owner["metadata"]["annotations"][TEMPLATE_GENERATION]
-    everything = cluster.store.owned_by(POD, owner)
+    all_pods = cluster.store.owned_by(POD, owner)
     pods = _living(cluster, owner)
     rolling = owner["spec"]["updateStrategy"]["type"] == "RollingUpdate"
-    if not everything:
+    if not all_pods:
         labels = {
             REVISION: template_hash(owner["spec"]["template"]),
             GENERATION: generation,

@@ -1,7 +1,8 @@
-"""What a node reports of a pod, from the moment it takes it until it is gone.
+"""Compute the status that a node reports for a pod throughout its lifecycle.
 
-As the kubelet does: the conditions in kubernetes/pkg/kubelet/status/generate.go, the phase in ``getPhase`` of
-pkg/kubelet/kubelet_pods.go. Nothing here writes: that is for whoever plays a node.
+Modeled on the kubelet: conditions follow kubernetes/pkg/kubelet/status/generate.go, and the phase
+follows ``getPhase`` in pkg/kubelet/kubelet_pods.go. The caller, a simulated node, saves the
+results.
 """
 
 from dataclasses import dataclass, field, replace
@@ -22,7 +23,7 @@ _KINDS = {_INIT: "initContainerStatuses", "containers": "containerStatuses"}
 
 @dataclass(frozen=True)
 class Report:
-    """A pod's next status, when to look again (``None``: when it changes), and what to tell."""
+    """A pod's next status, the delay until its next sync (``None``: on change) and its events."""
 
     status: Object
     wait: float | None = None
@@ -30,43 +31,45 @@ class Report:
 
 
 def taken(pod: Object, host: str) -> Object:
-    """Return the first status: its containers are being created."""
-    present = now()
+    """Return a pod's first status, in which its containers are being created."""
+    timestamp = now()
     status: Object = {
         "phase": "Pending",
         "hostIP": host,
-        "startTime": present,
+        "startTime": timestamp,
         "qosClass": "BestEffort",
         "conditions": [],
     }
-    for kind, named in _KINDS.items():
+    for kind, status_field in _KINDS.items():
         if pod["spec"].get(kind):
-            status[named] = [containers.creating(each) for each in pod["spec"][kind]]
-    _settle(pod, status, present)
+            status[status_field] = [
+                containers.creating(container) for container in pod["spec"][kind]
+            ]
+    _settle(pod, status, timestamp)
     return status
 
 
 def looked_after(cluster: Cluster, pod: Object, attempts: dict[str, int]) -> Report:
-    """Take the next step of every container that has one to take."""
+    """Advance each of the pod's containers to its next state."""
     report = Report(clone(pod["status"]))
     waits: list[float] = []
-    for kind, named in _KINDS.items():
-        if waits:  # the containers wait for the init containers
+    for kind, status_field in _KINDS.items():
+        if waits:  # regular containers wait for the init containers
             break
-        pairs = zip(pod["spec"].get(kind) or [], report.status.get(named) or [], strict=True)
-        for container, was in pairs:
-            if waits and kind == _INIT:  # each waits for the one before
+        pairs = zip(pod["spec"].get(kind) or [], report.status.get(status_field) or [], strict=True)
+        for container, container_status in pairs:
+            if waits and kind == _INIT:  # init containers run in sequence
                 break
             step = containers.next_step(
                 cluster,
                 container,
-                was,
+                container_status,
                 attempts,
                 init=kind == _INIT and container.get("restartPolicy") != "Always",
                 works=kind != _INIT and _ends(pod),
             )
-            was.clear()
-            was.update(step.status)
+            container_status.clear()
+            container_status.update(step.status)
             waits += [] if step.wait is None else [step.wait]
             report.events.extend(step.events)
     _settle(pod, report.status, now())
@@ -75,66 +78,75 @@ def looked_after(cluster: Cluster, pod: Object, attempts: dict[str, int]) -> Rep
 
 
 def ended(pod: Object) -> Object:
-    """Return the last status of a pod that was told to go: its containers have ended well."""
+    """Return the final status of a deleted pod, in which its containers have exited successfully."""
     status: Object = clone(pod.get("status") or {})
-    every = status.get("containerStatuses") or []
-    every[:] = [containers.stopped(each) for each in every]
+    statuses = status.get("containerStatuses") or []
+    statuses[:] = [containers.stopped(container) for container in statuses]
     status["phase"] = "Succeeded"
     _say_ready(status, now(), "PodCompleted")
     return status
 
 
 def is_settled(pod: Object) -> bool:
-    """Say whether it was left running, so that nothing has to be done for it."""
+    """Return whether the pod is running and ready and needs no further sync."""
     statuses = pod.get("status", {}).get("containerStatuses") or []
-    runs = pod.get("status", {}).get("phase") == "Running"
-    return runs and bool(statuses) and all(each["ready"] for each in statuses) and not _ends(pod)
+    is_running = pod.get("status", {}).get("phase") == "Running"
+    return (
+        is_running
+        and bool(statuses)
+        and all(status["ready"] for status in statuses)
+        and not _ends(pod)
+    )
 
 
 def _ends(pod: Object) -> bool:
-    """Say whether it is done once its containers have ended well, as a Job's."""
+    """Return whether the pod completes when its containers exit, as a Job's pod does."""
     return bool(pod["spec"].get("restartPolicy", "Always") != "Always")
 
 
-def _settle(pod: Object, status: Object, present: str) -> None:
+def _settle(pod: Object, status: Object, timestamp: str) -> None:
     """Set a pod's phase and conditions from its containers."""
-    every = status.get("containerStatuses") or []
-    begun = bool(every) and all(
-        each["restartCount"] or "waiting" not in each["state"] for each in every
+    statuses = status.get("containerStatuses") or []
+    has_started = bool(statuses) and all(
+        container["restartCount"] or "waiting" not in container["state"] for container in statuses
     )
-    is_over = _ends(pod) and all("terminated" in each["state"] for each in every)
-    status["phase"] = "Succeeded" if is_over else "Running" if begun else "Pending"
-    initialized = all(each["ready"] for each in status.get("initContainerStatuses") or [])
-    unready = [each["name"] for each in every if not each["ready"]]
+    is_complete = _ends(pod) and all("terminated" in container["state"] for container in statuses)
+    status["phase"] = "Succeeded" if is_complete else "Running" if has_started else "Pending"
+    initialized = all(container["ready"] for container in status.get("initContainerStatuses") or [])
+    unready = [container["name"] for container in statuses if not container["ready"]]
     message = f"containers with unready status: [{' '.join(unready)}]"
-    _put(status, "PodScheduled", present)
-    _put(status, "Initialized", present, "" if initialized else "ContainersNotInitialized")
-    if is_over:
-        _say_ready(status, present, "PodCompleted")
-    elif begun and not unready:
-        _say_ready(status, present)
+    _put(status, "PodScheduled", timestamp)
+    _put(status, "Initialized", timestamp, "" if initialized else "ContainersNotInitialized")
+    if is_complete:
+        _say_ready(status, timestamp, "PodCompleted")
+    elif has_started and not unready:
+        _say_ready(status, timestamp)
     else:
-        _say_ready(status, present, "ContainersNotReady", message)
+        _say_ready(status, timestamp, "ContainersNotReady", message)
 
 
-def _say_ready(status: Object, present: str, reason_not: str = "", message: str = "") -> None:
+def _say_ready(status: Object, timestamp: str, failure_reason: str = "", message: str = "") -> None:
     for kind in ("ContainersReady", "Ready"):
-        _put(status, kind, present, reason_not, message)
+        _put(status, kind, timestamp, failure_reason, message)
 
 
-def _put(status: Object, kind: str, present: str, reason_not: str = "", message: str = "") -> None:
-    """Set a condition: true without a reason why not."""
-    word = "False" if reason_not else "True"
-    known = next((each for each in status["conditions"] if each["type"] == kind), None)
-    if known is None:
-        known = {"type": kind, "status": "", "lastProbeTime": None}
-        status["conditions"].append(known)
-    if known["status"] != word:
-        known |= {"status": word, "lastTransitionTime": present}
-    said = {"reason": reason_not, "message": message}
-    known |= said
-    for name in [name for name, text in said.items() if not text]:
-        del known[name]
+def _put(
+    status: Object, kind: str, timestamp: str, failure_reason: str = "", message: str = ""
+) -> None:
+    """Set a condition, which is true unless ``failure_reason`` is given."""
+    value = "False" if failure_reason else "True"
+    condition = next(
+        (existing for existing in status["conditions"] if existing["type"] == kind), None
+    )
+    if condition is None:
+        condition = {"type": kind, "status": "", "lastProbeTime": None}
+        status["conditions"].append(condition)
+    if condition["status"] != value:
+        condition |= {"status": value, "lastTransitionTime": timestamp}
+    details = {"reason": failure_reason, "message": message}
+    condition |= details
+    for name in [name for name, text in details.items() if not text]:
+        del condition[name]
 
 
 def _address(uid: str) -> str:

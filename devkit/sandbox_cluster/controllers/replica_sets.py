@@ -1,4 +1,4 @@
-"""The ReplicaSet controller: as many pods as wanted, and the count of those that serve."""
+"""The ReplicaSet controller, which maintains the desired number of pods and counts the ready ones."""
 
 import random
 from datetime import UTC, datetime, timedelta
@@ -17,7 +17,7 @@ from devkit.sandbox_cluster.resources import (
 Object = dict[str, Any]
 SOURCE = "replicaset-controller"
 _LETTERS = "bcdfghjklmnpqrstvwxz2456789"
-"""What generated names are made of: no vowels, so no words."""
+"""The alphabet for generated names. It has no vowels, so names cannot spell words."""
 
 
 def suffix(length: int = 5) -> str:
@@ -29,18 +29,18 @@ def reconcile(cluster: Cluster, replica_set: Object) -> None:
         return
     pods = pods_of(cluster, replica_set)
     missing = replica_set["spec"]["replicas"] - len(pods)
-    refusal = ""
+    error = ""
     for _ in range(missing):
-        refusal = refusal or _create_pod(cluster, replica_set)
+        error = error or _create_pod(cluster, replica_set)
     if missing < 0:
-        # The least useful first: what does not run, then what runs the shortest.
+        # Delete unready pods first, then go by creation time.
         for pod in sorted(pods, key=lambda pod: (is_ready(pod), -_age(pod)))[:-missing]:
             _delete_pod(cluster, replica_set, pod)
-    _count(cluster, replica_set, refusal)
+    _count(cluster, replica_set, error)
 
 
 def pods_of(cluster: Cluster, replica_set: Object) -> list[Object]:
-    """List the pods that count: owned, not ended, not on their way out."""
+    """Return the owned pods that have not finished and are not terminating."""
     return [
         pod
         for pod in cluster.store.owned_by(POD, replica_set)
@@ -51,16 +51,16 @@ def pods_of(cluster: Cluster, replica_set: Object) -> list[Object]:
 
 def is_ready(pod: Object) -> bool:
     return any(
-        each["type"] == "Ready" and each["status"] == "True"
-        for each in pod.get("status", {}).get("conditions", [])
+        condition["type"] == "Ready" and condition["status"] == "True"
+        for condition in pod.get("status", {}).get("conditions", [])
     )
 
 
 def is_available(pod: Object, min_ready_seconds: int) -> bool:
-    """Whether a pod has been ready for long enough."""
-    for each in pod.get("status", {}).get("conditions", []):
-        if each["type"] == "Ready" and each["status"] == "True":
-            since = datetime.fromisoformat(each["lastTransitionTime"])
+    """Return whether a pod has been ready for at least ``min_ready_seconds``."""
+    for condition in pod.get("status", {}).get("conditions", []):
+        if condition["type"] == "Ready" and condition["status"] == "True":
+            since = datetime.fromisoformat(condition["lastTransitionTime"])
             return since + timedelta(seconds=min_ready_seconds) <= datetime.now(UTC)
     return False
 
@@ -82,46 +82,46 @@ def create_pod(
     name: str = "",
     labels: dict[str, str] | None = None,
 ) -> str:
-    """Create one pod of a template, or return why the cluster does not take it."""
+    """Create a pod from the owner's template. Return the admission error, or "" on success."""
     metadata, template = owner["metadata"], owner["spec"]["template"]
-    given = template.get("metadata") or {}
+    template_metadata = template.get("metadata") or {}
     name = name or f"{metadata['name']}-{suffix()}"
     body: Object = {
         "metadata": {
             "name": name,
             "generateName": f"{metadata['name']}-",
             "namespace": metadata["namespace"],
-            "labels": {**(given.get("labels") or {}), **(labels or {})},
+            "labels": {**(template_metadata.get("labels") or {}), **(labels or {})},
             "ownerReferences": [writing.owner_of(owner, resource)],
         },
         "spec": clone(template["spec"]),
         "status": {"phase": "Pending"},
     }
-    if given.get("annotations"):
-        body["metadata"]["annotations"] = dict(given["annotations"])
+    if template_metadata.get("annotations"):
+        body["metadata"]["annotations"] = dict(template_metadata["annotations"])
     _put_other_images(cluster, body["spec"])
-    why = admission.refusal(cluster.store, metadata["namespace"], body["spec"])
-    if why:
-        message = f'pods "{name}" is forbidden: {why}'
-        sentence = f"Error creating: {message}"
+    rejection = admission.refusal(cluster.store, metadata["namespace"], body["spec"])
+    if rejection:
+        message = f'pods "{name}" is forbidden: {rejection}'
+        event_message = f"Error creating: {message}"
         events.emit(
             cluster.store,
             resource,
             owner,
             "FailedCreate",
-            sentence,
+            event_message,
             source=source,
             warning=True,
         )
         return message
     writing.create(cluster.store, POD, body, writing.CONTROLLER)
-    sentence = f"Created pod: {name}"
-    events.emit(cluster.store, resource, owner, "SuccessfulCreate", sentence, source=source)
+    event_message = f"Created pod: {name}"
+    events.emit(cluster.store, resource, owner, "SuccessfulCreate", event_message, source=source)
     return ""
 
 
 def _put_other_images(cluster: Cluster, spec: Object) -> None:
-    """Write other images into a new pod, as a mutating webhook may."""
+    """Apply ``wrong_digest`` faults to a new pod's images, as a mutating webhook might."""
     for container in spec.get("containers") or []:
         image = images.parse(container["image"])
         fault = cluster.faults.of_image(image)
@@ -138,7 +138,7 @@ def _tell(cluster: Cluster, replica_set: Object, reason: str, message: str) -> N
     events.emit(cluster.store, REPLICA_SET, replica_set, reason, message, source=SOURCE)
 
 
-def _count(cluster: Cluster, replica_set: Object, refusal: str) -> None:
+def _count(cluster: Cluster, replica_set: Object, error: str) -> None:
     pods = pods_of(cluster, replica_set)
     min_ready = replica_set["spec"].get("minReadySeconds", 0)
     counts = {
@@ -150,8 +150,8 @@ def _count(cluster: Cluster, replica_set: Object, refusal: str) -> None:
     status: Object = {"replicas": counts.pop("replicas")}
     status |= {name: count for name, count in counts.items() if count}
     status["observedGeneration"] = replica_set["metadata"]["generation"]
-    known = clone(replica_set.get("status", {}).get("conditions") or [])
-    if refusal:
-        conditions.put(known, "ReplicaFailure", "True", "FailedCreate", refusal)
-        status["conditions"] = known
+    current_conditions = clone(replica_set.get("status", {}).get("conditions") or [])
+    if error:
+        conditions.put(current_conditions, "ReplicaFailure", "True", "FailedCreate", error)
+        status["conditions"] = current_conditions
     writing.update_status(cluster.store, REPLICA_SET, replica_set, status)

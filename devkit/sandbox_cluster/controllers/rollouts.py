@@ -1,6 +1,6 @@
-"""Argo Rollouts, as far as a rollout without steps goes: a ReplicaSet per template, the new one first.
+"""A minimal Argo Rollouts controller without steps, which scales up the new ReplicaSet first.
 
-Names, labels and status as argo-rollouts writes them (rollout/sync.go, utils/rollout/rolloututil.go).
+Names, labels and status follow argo-rollouts (rollout/sync.go, utils/rollout/rolloututil.go).
 """
 
 from typing import Any
@@ -17,32 +17,32 @@ WHO = "rollouts-controller"
 
 
 def reconcile(cluster: Cluster, rollout: Object) -> None:
-    """Move one Rollout one step on, and write down how it is."""
+    """Advance a Rollout by one step and update its status."""
     if "deletionTimestamp" in rollout["metadata"]:
         return
     store, spec = cluster.store, rollout["spec"]
-    short = template_hash(spec["template"])
-    owned = {_hash_of(each): each for each in store.owned_by(REPLICA_SET, rollout)}
-    if short not in owned:
-        owned[short] = writing.create(store, REPLICA_SET, _replica_set(rollout, short), WHO)
-    _scale(cluster, owned[short], spec["replicas"])
-    new = owned[short].get("status", {})
-    is_there = new.get("availableReplicas", 0) >= spec["replicas"]
-    if is_there:
-        for each, replica_set in owned.items():
-            if each != short:
+    pod_hash = template_hash(spec["template"])
+    owned = {_hash_of(child): child for child in store.owned_by(REPLICA_SET, rollout)}
+    if pod_hash not in owned:
+        owned[pod_hash] = writing.create(store, REPLICA_SET, _replica_set(rollout, pod_hash), WHO)
+    _scale(cluster, owned[pod_hash], spec["replicas"])
+    new = owned[pod_hash].get("status", {})
+    is_available = new.get("availableReplicas", 0) >= spec["replicas"]
+    if is_available:
+        for owned_hash, replica_set in owned.items():
+            if owned_hash != pod_hash:
                 _scale(cluster, replica_set, 0)
-    left = sum(each.get("status", {}).get("replicas", 0) for each in owned.values())
-    is_healthy = is_there and left == spec["replicas"]
+    total_replicas = sum(child.get("status", {}).get("replicas", 0) for child in owned.values())
+    is_healthy = is_available and total_replicas == spec["replicas"]
     before = rollout.get("status", {})
     status: Object = {
         "observedGeneration": str(rollout["metadata"]["generation"]),
-        "currentPodHash": short,
-        "stableRS": short if is_healthy else before.get("stableRS", ""),
-        "replicas": left,
+        "currentPodHash": pod_hash,
+        "stableRS": pod_hash if is_healthy else before.get("stableRS", ""),
+        "replicas": total_replicas,
         "updatedReplicas": new.get("replicas", 0),
         "readyReplicas": sum(
-            each.get("status", {}).get("readyReplicas", 0) for each in owned.values()
+            child.get("status", {}).get("readyReplicas", 0) for child in owned.values()
         ),
         "availableReplicas": new.get("availableReplicas", 0),
         "phase": "Healthy" if is_healthy else "Progressing",
@@ -55,13 +55,13 @@ def _hash_of(replica_set: Object) -> str:
     return str(replica_set["metadata"]["labels"][HASH])
 
 
-def _replica_set(rollout: Object, short: str) -> Object:
+def _replica_set(rollout: Object, pod_hash: str) -> Object:
     metadata, template = rollout["metadata"], clone(rollout["spec"]["template"])
-    labels = {**(template["metadata"].get("labels") or {}), HASH: short}
+    labels = {**(template["metadata"].get("labels") or {}), HASH: pod_hash}
     template["metadata"]["labels"] = labels
     return {
         "metadata": {
-            "name": f"{metadata['name']}-{short}",
+            "name": f"{metadata['name']}-{pod_hash}",
             "namespace": metadata["namespace"],
             "labels": labels,
             "ownerReferences": [writing.owner_of(rollout, ROLLOUT)],

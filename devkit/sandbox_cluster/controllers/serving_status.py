@@ -1,9 +1,9 @@
-"""The status of an InferenceService, with the habits of KServe's own that mislead whoever trusts it.
+"""Build the status of an InferenceService, including KServe's misleading quirks.
 
-After kserve/kserve: ``inference_service_status.go`` in ``pkg/apis/serving/v1beta1``, and ``predictor.go`` of
-its controller. ``Ready`` stays true while an update fails beside what serves; ``observedGeneration`` is the
-child Deployment's; ``Stopped`` is false when all is well; a canary's status repeats its spec and says nothing
-of its model.
+Modeled on kserve/kserve: ``inference_service_status.go`` in ``pkg/apis/serving/v1beta1`` and the
+controller's ``predictor.go``. ``Ready`` stays true while an update fails and the old pods keep
+serving. ``observedGeneration`` is the child Deployment's. ``Stopped`` is false for a healthy
+service. A canary's status repeats its spec and does not report on its model.
 """
 
 from typing import Any
@@ -29,26 +29,26 @@ _TRANSITIONS = {
 
 
 def is_complete(child: Object) -> bool:
-    """Whether a Deployment has replaced all of its pods."""
-    status, wanted = child.get("status") or {}, child["spec"]["replicas"]
+    """Return whether a Deployment has replaced all of its pods."""
+    status, desired = child.get("status") or {}, child["spec"]["replicas"]
     counts = ("replicas", "updatedReplicas", "availableReplicas")
     return status.get("observedGeneration") == child["metadata"]["generation"] and all(
-        status.get(name, 0) == wanted for name in counts
+        status.get(name, 0) == desired for name in counts
     )
 
 
 def is_ready_canary(child: Object) -> bool:
-    """Whether any of its pods is available, be it of the model before."""
+    """Return whether any canary pod is available, even one that runs the previous model."""
     return bool((child.get("status") or {}).get("availableReplicas"))
 
 
 def of_standard(
-    cluster: Cluster, service: Object, child: Object, beside: list[tuple[Object, Object]]
+    cluster: Cluster, service: Object, child: Object, canaries: list[tuple[Object, Object]]
 ) -> Object:
-    """Tell how the predictor and its canaries are."""
+    """Return the status of a service in Standard mode, including its canaries."""
     predictor = _readiness(child)
     before = _known(service)
-    # The route is looked at after the predictor, and a model counts as loaded only when both are ready.
+    # The route is reconciled after the predictor, and a model is loaded only when both are ready.
     was_ready = before.get("Ready", ("", "", ""))[0] == "True" and predictor[0] == "True"
     routed = ("True", "", "")
     if predictor[0] != "True" and before.get("IngressReady", ("", "", ""))[0] != "True":
@@ -63,18 +63,18 @@ def of_standard(
         "modelStatus": model_status(service, _pods(cluster, child), is_ready=was_ready),
         "components": {"predictor": {}},
     }
-    if beside:
-        statuses = [_of_canary(canary, each) for canary, each in beside]
+    if canaries:
+        statuses = [_of_canary(canary, deployment) for canary, deployment in canaries]
         status["canaryStatuses"] = statuses
-        every = all(each["ready"] for each in statuses)
+        all_ready = all(status["ready"] for status in statuses)
         conditions["CanaryPredictorReady"] = (
-            ("True", "AllCanariesReady", "") if every else ("False", "CanariesNotReady", "")
+            ("True", "AllCanariesReady", "") if all_ready else ("False", "CanariesNotReady", "")
         )
     return status | {"conditions": _conditions(service, conditions)}
 
 
 def _of_canary(canary: Object, child: Object) -> Object:
-    """Repeat the spec: no model status is ever set, and Go writes the empty one."""
+    """Return a canary's status. KServe never sets its model status, so Go writes the zero value."""
     return {
         "name": canary["predictor"]["name"],
         "ready": is_ready_canary(child),
@@ -84,9 +84,11 @@ def _of_canary(canary: Object, child: Object) -> Object:
 
 
 def _readiness(child: Object) -> Said:
-    """Judge a Deployment by its conditions, as ``PropagateRawStatus`` does."""
-    known = {each["type"]: each for each in (child.get("status") or {}).get("conditions") or []}
-    available, progressing = known.get("Available", {}), known.get("Progressing", {})
+    """Derive readiness from a Deployment's conditions, as ``PropagateRawStatus`` does."""
+    conditions = {
+        entry["type"]: entry for entry in (child.get("status") or {}).get("conditions") or []
+    }
+    available, progressing = conditions.get("Available", {}), conditions.get("Progressing", {})
     if available.get("status") == "False":
         return _said(available)
     if progressing.get("status") == "False" and progressing.get("message"):
@@ -102,15 +104,15 @@ def _said(condition: Object) -> Said:
     return condition["status"], condition.get("reason", ""), condition.get("message", "")
 
 
-def of_revisions(cluster: Cluster, service: Object, child: Object, known: Object) -> Object:
-    """Tell how the latest revision is, and who gets which part of the traffic."""
+def of_revisions(cluster: Cluster, service: Object, child: Object, component: Object) -> Object:
+    """Return the status of a service in Knative mode, including its traffic split."""
     pods = _pods(cluster, child)
-    is_ready = known.get("latestReadyRevision") == known["latestCreatedRevision"]
+    is_ready = component.get("latestReadyRevision") == component["latestCreatedRevision"]
     model = model_status(service, pods, is_ready=is_ready and is_complete(child))
     latest, reason = ("True", "") if is_complete(child) else ("Unknown", "Deploying")
     if model["transitionStatus"] == _TRANSITIONS["FailedToLoad"]:
         latest, reason = "False", "RevisionFailed"
-    routed = ("True" if known.get("traffic") else "Unknown", "", "")
+    routed = ("True" if component.get("traffic") else "Unknown", "", "")
     conditions = {
         "IngressReady": routed,
         "LatestDeploymentReady": (latest, reason, ""),
@@ -123,13 +125,13 @@ def of_revisions(cluster: Cluster, service: Object, child: Object, known: Object
     }
     return _common(service, child) | {
         "modelStatus": model,
-        "components": {"predictor": known},
+        "components": {"predictor": component},
         "conditions": _conditions(service, conditions),
     }
 
 
 def stopped(service: Object) -> Object:
-    """Tell that somebody stopped the service."""
+    """Return the status of a stopped service."""
     conditions = {"Ready": ("False", "Stopped", ""), "Stopped": ("True", "", "")}
     return {
         "deploymentMode": inference.mode_of(service),
@@ -138,25 +140,25 @@ def stopped(service: Object) -> Object:
     }
 
 
-def unserved(service: Object, problem: Unserved) -> Object:
-    """Tell that the controller cannot make a predictor; everything else stays as it was."""
+def unserved(service: Object, error: Unserved) -> Object:
+    """Return the status after the predictor could not be built. Other fields stay unchanged."""
     status = clone(service.get("status") or {"modelStatus": {"transitionStatus": ""}})
     status["deploymentMode"] = inference.mode_of(service)
-    if problem.reason:
+    if error.reason:
         states = (status.get("modelStatus") or {}).get("states") or {"activeModelState": ""}
         status["modelStatus"] = {
             **(status.get("modelStatus") or {}),
             "transitionStatus": "InvalidSpec",
             "states": {**states, "targetModelState": "FailedToLoad"},
-            "lastFailureInfo": {"reason": problem.reason, "message": problem.failure_message},
+            "lastFailureInfo": {"reason": error.reason, "message": error.failure_message},
         }
-    at_first = dict.fromkeys(("IngressReady", "PredictorReady", "Ready"), ("Unknown", "", ""))
-    status["conditions"] = _conditions(service, at_first | _known(service))
+    initial = dict.fromkeys(("IngressReady", "PredictorReady", "Ready"), ("Unknown", "", ""))
+    status["conditions"] = _conditions(service, initial | _known(service))
     return status
 
 
 def model_status(service: Object, pods: list[Object], *, is_ready: bool) -> Object:
-    """Tell how far the model is, as ``PropagateModelStatus`` sees it: by the newest pod, and by ``Ready``."""
+    """Derive the model status from the newest pod and ``Ready``, as ``PropagateModelStatus`` does."""
     status = clone((service.get("status") or {}).get("modelStatus") or {"transitionStatus": ""})
     ready = sum(_is_ready(pod) for pod in pods)
     status["copies"] = {"failedCopies": 0, **({"totalCopies": ready} if ready else {})}
@@ -173,32 +175,34 @@ def model_status(service: Object, pods: list[Object], *, is_ready: bool) -> Obje
 
 
 def _state(pods: list[Object], *, is_ready: bool) -> tuple[str, Object]:
-    """Answer the state of the model that is wanted, empty while it is not decided, and a failure."""
+    """Return the target model state ("" if undetermined) and any failure details."""
     if not pods:
         return "Pending", {}
     loading, serving = _container(pods[0], _LOADS), _container(pods[0], _SERVES)
     if "running" in loading["state"]:
         return ("", {}) if loading["lastState"].get("terminated") else ("Loading", {})
-    ended = _ended(loading)
-    if ended is None and is_ready:
+    terminated = _ended(loading)
+    if terminated is None and is_ready:
         return "Loaded", {}
-    ended = ended or _ended(serving)
-    if ended is None:
+    terminated = terminated or _ended(serving)
+    if terminated is None:
         return "Pending", {}
-    failure = {"reason": "ModelLoadFailed", "exitCode": ended["exitCode"]}
-    return "FailedToLoad", failure | ({"message": ended["message"]} if ended.get("message") else {})
+    failure = {"reason": "ModelLoadFailed", "exitCode": terminated["exitCode"]}
+    return "FailedToLoad", failure | (
+        {"message": terminated["message"]} if terminated.get("message") else {}
+    )
 
 
 def _container(pod: Object, name: str) -> Object:
     status = pod.get("status") or {}
-    listed = (status.get("initContainerStatuses") or []) + (status.get("containerStatuses") or [])
-    nothing: Object = {"state": {}, "lastState": {}}
-    found = next((each for each in listed if each["name"] == name), nothing)
-    return {**found, "lastState": found.get("lastState") or {}}
+    entries = (status.get("initContainerStatuses") or []) + (status.get("containerStatuses") or [])
+    empty: Object = {"state": {}, "lastState": {}}
+    container = next((entry for entry in entries if entry["name"] == name), empty)
+    return {**container, "lastState": container.get("lastState") or {}}
 
 
 def _ended(container: Object) -> Object | None:
-    """Return how a container ended badly, or nothing."""
+    """Return the termination details of a failed container, or None."""
     terminated: Object = container["state"].get("terminated") or {}
     if terminated.get("reason") == "Error":
         return terminated
@@ -211,14 +215,18 @@ def _ended(container: Object) -> Object | None:
 
 def _is_ready(pod: Object) -> bool:
     conditions = (pod.get("status") or {}).get("conditions") or []
-    return any(each["type"] == "Ready" and each["status"] == "True" for each in conditions)
+    return any(
+        condition["type"] == "Ready" and condition["status"] == "True" for condition in conditions
+    )
 
 
 def _pods(cluster: Cluster, child: Object) -> list[Object]:
-    """List a Deployment's pods, the newest first; within a second those of the newest revision."""
+    """Return a Deployment's pods, newest first. Ties are ordered by newest revision."""
     owners = cluster.store.owned_by(REPLICA_SET, child)
     owners.sort(
-        key=lambda each: -int((each["metadata"].get("annotations") or {}).get(_REVISION, 0))
+        key=lambda replica_set: (
+            -int((replica_set["metadata"].get("annotations") or {}).get(_REVISION, 0))
+        )
     )
     pods = [pod for owner in owners for pod in cluster.store.owned_by(POD, owner)]
     return sorted(pods, key=lambda pod: str(pod["metadata"]["creationTimestamp"]), reverse=True)
@@ -234,20 +242,22 @@ def _common(service: Object, child: Object) -> Object:
 
 
 def _known(service: Object) -> dict[str, Said]:
-    listed = (service.get("status") or {}).get("conditions") or []
-    return {each["type"]: _said(each) for each in listed}
+    entries = (service.get("status") or {}).get("conditions") or []
+    return {entry["type"]: _said(entry) for entry in entries}
 
 
-def _conditions(service: Object, wanted: dict[str, Said]) -> list[Object]:
-    before = {each["type"]: each for each in (service.get("status") or {}).get("conditions") or []}
-    written = []
-    for kind, (status, reason, message) in sorted(wanted.items()):
-        known = before.get(kind) or {}
-        since = known.get("lastTransitionTime") if known.get("status") == status else None
+def _conditions(service: Object, desired: dict[str, Said]) -> list[Object]:
+    before = {
+        entry["type"]: entry for entry in (service.get("status") or {}).get("conditions") or []
+    }
+    conditions = []
+    for kind, (status, reason, message) in sorted(desired.items()):
+        previous = before.get(kind) or {}
+        since = previous.get("lastTransitionTime") if previous.get("status") == status else None
         condition: Object = {"type": kind, "status": status, "lastTransitionTime": since or now()}
         condition |= {"reason": reason} if reason else {}
         condition |= {"message": message} if message else {}
         if status == "False" and kind not in {"Ready", "PredictorReady", "IngressReady"}:
             condition["severity"] = "Info"
-        written.append(condition)
-    return written
+        conditions.append(condition)
+    return conditions

@@ -1,4 +1,4 @@
-"""Pod templates: how a ReplicaSet is told from its Deployment's other ones."""
+"""Pod template hashes and revisions, which distinguish a Deployment's ReplicaSets."""
 
 import hashlib
 import json
@@ -17,7 +17,7 @@ def revision_of(replica_set: Object) -> int:
 
 
 def template_hash(template: Object) -> str:
-    """Name a pod template by its content, in the letters of generated names."""
+    """Return a hash of a pod template, using the alphabet of generated names."""
     canonical = json.dumps(template, sort_keys=True).encode()
     number = int.from_bytes(hashlib.sha256(canonical).digest()[:8], "big")
     letters = "bcdfghjklmnpqrstvwxz2456789"
@@ -29,14 +29,14 @@ def template_hash(template: Object) -> str:
 
 
 def same_template(replica_set: Object, deployment: Object) -> bool:
-    ours = clone(replica_set["spec"]["template"])
-    (ours["metadata"].get("labels") or {}).pop(HASH, None)
-    theirs = deployment["spec"]["template"]
-    return bool(ours == theirs)
+    actual = clone(replica_set["spec"]["template"])
+    (actual["metadata"].get("labels") or {}).pop(HASH, None)
+    desired = deployment["spec"]["template"]
+    return bool(actual == desired)
 
 
-def amount(value: int | str, replicas: int, round_it: Callable[[float], int]) -> int:
-    """Resolve ``2`` or ``"25%"`` of the replicas."""
+def amount(value: int | str, replicas: int, rounding: Callable[[float], int]) -> int:
+    """Resolve an integer or a percentage such as ``"25%"`` to a number of replicas."""
     if isinstance(value, int):
         return value
-    return int(round_it(int(value.removesuffix("%")) * replicas / 100))
+    return int(rounding(int(value.removesuffix("%")) * replicas / 100))

@@ -1,4 +1,4 @@
-"""What the published definition of a custom resource says of its objects."""
+"""Validate custom resources against their published CRD schemas."""
 
 import json
 from collections.abc import Iterator
@@ -12,21 +12,21 @@ from devkit.sandbox_cluster.errors import Cause
 
 Object = dict[str, Any]
 Problem = Any
-"""A ``jsonschema.ValidationError``: what it is about has any type."""
+"""A ``jsonschema.ValidationError``, whose instance can have any type."""
 _RULES = {"required", "type", "enum", "minimum", "maximum"}
 
 
 def complaints(plural: str, body: Object) -> list[Cause]:
-    """Return what is missing in an object or of another type, in the words of the API server."""
+    """Return an object's schema violations, worded as the API server words them."""
     return [_cause(error) for error in _errors(plural, body) if error.validator in _RULES]
 
 
 def undeclared(plural: str, body: Object) -> str:
-    """Return the first field that the definition does not have: an apply is refused for it."""
+    """Return an error for the first field that the schema does not declare, or "". It fails an apply."""
     for error in _errors(plural, body):
         if error.validator == "additionalProperties":
-            strange = sorted(set(error.instance) - set(error.schema["properties"]))
-            return f".{_path(error, strange[0])}: field not declared in schema"
+            unknown = sorted(set(error.instance) - set(error.schema["properties"]))
+            return f".{_path(error, unknown[0])}: field not declared in schema"
     return ""
 
 
@@ -37,17 +37,17 @@ def _errors(plural: str, body: Object) -> Iterator[Problem]:
 
 @cache
 def definition(plural: str) -> Object:
-    """Return the definition of a kind, by which nothing is allowed that it does not name."""
-    found = published(plural)
-    _close(found)
-    return found
+    """Return a resource's schema, modified to reject undeclared fields."""
+    schema = published(plural)
+    _close(schema)
+    return schema
 
 
 def published(plural: str) -> Object:
-    """Return the schema of a kind as it was published; empty if there is none here."""
-    place = Path(__file__).with_name(f"{plural}.json")
-    found: Object = json.loads(place.read_text()) if place.exists() else {}
-    return found
+    """Return a resource's published schema, or an empty dict if none is bundled."""
+    path = Path(__file__).with_name(f"{plural}.json")
+    schema: Object = json.loads(path.read_text()) if path.exists() else {}
+    return schema
 
 
 def _close(schema: Object) -> None:
@@ -71,13 +71,13 @@ def _cause(error: Problem) -> Cause:
         return Cause(
             "FieldValueTypeInvalid", f'Invalid value: "{_type(error.instance)}": {rule}', field
         )
-    shown = json.dumps(error.instance)
-    return Cause("FieldValueInvalid", f"Invalid value: {shown}: {error.message}", field)
+    value = json.dumps(error.instance)
+    return Cause("FieldValueInvalid", f"Invalid value: {value}: {error.message}", field)
 
 
-def _path(error: Problem, *more: str) -> str:
+def _path(error: Problem, *extra: str) -> str:
     path = ""
-    for step in (*error.absolute_path, *more):
+    for step in (*error.absolute_path, *extra):
         path += f"[{step}]" if isinstance(step, int) else f".{step}"
     return path.lstrip(".")
 

@@ -1,9 +1,11 @@
-"""Cut the published definition of a custom resource down to what the portal reads and writes of it.
+"""Trim a published CRD to the fields that Gatehouse reads and writes.
 
-    python -m devkit.sandbox_cluster.crds.cut KSERVE/config/crd/full/serving.kserve.io_inferenceservices.yaml
+    python -m devkit.sandbox_cluster.crds.cut
+        KSERVE/config/crd/full/serving.kserve.io_inferenceservices.yaml
 
-What a predictor or a container may have stays with all names and types, and what must be there; what lies
-deeper (volumes, probes, resources) may be anything. The status stays whole. KServe's file has two megabytes.
+The direct fields of predictors and containers keep their names, types and required flags. Deeper
+structures (volumes, probes, resources) accept any value. The status is kept whole. The original
+KServe file is 2 MB.
 """
 
 import json
@@ -20,7 +22,7 @@ WHOLE = {
     "inferenceservices": frozenset({"predictor", "canary", "model", "modelFormat"}),
     "rollouts": frozenset({"template", "spec", "containers", "initContainers"}),
 }
-"""Members of a spec whose own members are kept."""
+"""The spec fields whose nested fields are kept."""
 _KEPT = (
     "type",
     "format",
@@ -36,44 +38,45 @@ _MERGED_BY = ("x-kubernetes-list-type", "x-kubernetes-list-map-keys")
 _ANYTHING = "x-kubernetes-preserve-unknown-fields"
 
 
-def cut(schema: Schema, keeps: Callable[[str], bool]) -> Schema:
-    """Return a schema without descriptions, and without what is inside of members that are not kept."""
-    kept = {name: schema[name] for name in (*_KEPT, *_MERGED_BY) if name in schema}
+def cut(schema: Schema, should_expand: Callable[[str], bool]) -> Schema:
+    """Return a schema without descriptions, expanding only the fields that ``should_expand`` selects."""
+    trimmed = {name: schema[name] for name in (*_KEPT, *_MERGED_BY) if name in schema}
     for name in ("items", "additionalProperties"):
         if name in schema:
-            kept[name] = cut(schema[name], keeps)
+            trimmed[name] = cut(schema[name], should_expand)
     if "properties" in schema:
-        inside = sorted(schema["properties"].items())
-        kept["properties"] = {
-            name: cut(inner, keeps) if keeps(name) else _outside(inner) for name, inner in inside
+        properties = sorted(schema["properties"].items())
+        trimmed["properties"] = {
+            name: cut(inner, should_expand) if should_expand(name) else _outside(inner)
+            for name, inner in properties
         }
-    return kept
+    return trimmed
 
 
 def _outside(schema: Schema) -> Schema:
-    """Return what a member is, and nothing of what it consists of."""
-    kept = {name: schema[name] for name in _KEPT if name in schema and name != "required"}
+    """Return a field's type without its nested structure."""
+    trimmed = {name: schema[name] for name in _KEPT if name in schema and name != "required"}
     if "items" in schema:
-        kept["items"] = _outside(schema["items"])
+        trimmed["items"] = _outside(schema["items"])
     if schema.get("additionalProperties", {}).get("type") == "string":
-        return kept | {"additionalProperties": {"type": "string"}}
-    return kept | ({_ANYTHING: True} if schema.get("type") == "object" else {})
+        return trimmed | {"additionalProperties": {"type": "string"}}
+    return trimmed | ({_ANYTHING: True} if schema.get("type") == "object" else {})
 
 
 def main(path: str) -> None:
-    """Write the file anew."""
+    """Write the trimmed schema next to this module."""
     definition = yaml.safe_load(Path(path).read_text())
     (version,) = definition["spec"]["versions"]
     plural = definition["spec"]["names"]["plural"]
-    members = version["schema"]["openAPIV3Schema"]["properties"]
-    whole = {
+    fields = version["schema"]["openAPIV3Schema"]["properties"]
+    schema = {
         "type": "object",
         "properties": {
-            "spec": cut(members["spec"], WHOLE[plural].__contains__),
-            "status": cut(members["status"], lambda _: True),
+            "spec": cut(fields["spec"], WHOLE[plural].__contains__),
+            "status": cut(fields["status"], lambda _: True),
         },
     }
-    Path(__file__).with_name(f"{plural}.json").write_text(json.dumps(whole, indent=1) + "\n")
+    Path(__file__).with_name(f"{plural}.json").write_text(json.dumps(schema, indent=1) + "\n")
 
 
 if __name__ == "__main__":
