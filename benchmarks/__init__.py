@@ -1,1 +1,1 @@
-"""Measurements: each against its baseline, in interleaved rounds of the same run."""
+"""Benchmarks that compare Gatehouse with a baseline in interleaved rounds of the same run."""

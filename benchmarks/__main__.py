@@ -1,8 +1,8 @@
-"""`make bench`: set up, ask every question, print the table.
+"""`make bench`: load the data, run the benchmarks and print a results table.
 
-`make bench` takes twenty minutes, `make bench ARGS=--quick` one with a tenth of the data, and
-`make bench ARGS="verdict reads"` asks some of the questions. ``--size`` and ``--entries`` say how much there
-is to be asked about.
+A full run takes twenty minutes. `make bench ARGS=--quick` takes one minute with a tenth of the
+data, and `make bench ARGS="verdict reads"` runs only the named benchmarks. ``--size`` and
+``--entries`` set the amount of data.
 """
 
 import argparse
@@ -22,77 +22,81 @@ from benchmarks.machine import SMALL, Machine, machine, start_database
 from benchmarks.setting import Setting
 
 _OF_THE_LOG = ("packs", "events", "log_writes", "peers", "sequencer", "verification", "exports")
-"""They ask the database and the log's own processes, no web server; the packs before the log is filled."""
+"""Audit log benchmarks, which need no web server. ``packs`` must run before the log is filled."""
 QUESTIONS = (
     "verdict", "reads", "writes", "permissions", "pages", "calendar", "carry_out", "worker", "models",
     "server", "watching", "messages", "replay", "gates", "rollouts", "readers",
     *_OF_THE_LOG,
 )  # fmt: skip
 _QUICKLY = (*QUESTIONS[:5], "events")
-"""Those that need no worker: starting one takes longer than asking it."""
+"""The benchmarks that need no worker, which would take longer to start than to measure."""
 _SIZE, _ENTRIES = 100_000, 1_000_000
 _BASELINE = {"DJANGO_SETTINGS_MODULE": "benchmarks.baseline.settings"}
 
 
 def main() -> None:
-    """Run what the command line asks for."""
+    """Run the benchmarks selected on the command line."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks")
-    parser.add_argument("--quick", action="store_true", help="a tenth of the data, fewer rounds")
-    parser.add_argument("questions", nargs="*", metavar="QUESTION", help=", ".join(QUESTIONS))
-    parser.add_argument("--size", type=int, help=f"change requests, {_SIZE} unless told")
-    parser.add_argument("--entries", type=int, help=f"of the log, {_ENTRIES} unless told")
-    asked = parser.parse_args()
-    names = asked.questions or (_QUICKLY if asked.quick else QUESTIONS)
+    parser.add_argument(
+        "--quick", action="store_true", help="use a tenth of the data and fewer rounds"
+    )
+    parser.add_argument("benchmarks", nargs="*", metavar="BENCHMARK", help=", ".join(QUESTIONS))
+    parser.add_argument("--size", type=int, help=f"number of change requests (default: {_SIZE})")
+    parser.add_argument(
+        "--entries", type=int, help=f"number of audit log entries (default: {_ENTRIES})"
+    )
+    options = parser.parse_args()
+    names = options.benchmarks or (_QUICKLY if options.quick else QUESTIONS)
     if unknown := [name for name in names if name not in QUESTIONS]:
-        parser.error(f"no question {', '.join(unknown)}; there are: {', '.join(QUESTIONS)}")
-    # Told to stop, it takes its services down as on Ctrl-C.
+        parser.error(f"unknown benchmark {', '.join(unknown)}; choose from: {', '.join(QUESTIONS)}")
+    # On SIGTERM, shut down the services as on Ctrl-C.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     rows: list[report.Row] = []
     failed: list[str] = []
-    with machine() as found:
-        setting = _set_up(found, asked, serving=not set(names) <= {*_OF_THE_LOG, "readers"})
+    with machine() as host:
+        context = _set_up(host, options, serving=not set(names) <= {*_OF_THE_LOG, "readers"})
         for name in names:
             try:
-                rows += _answers(name, setting)
-            except Exception:  # noqa: BLE001 -- an hour's other answers are worth having
+                rows += _answers(name, context)
+            except Exception:  # noqa: BLE001 -- keep running the other benchmarks
                 traceback.print_exc()
-                for server in ("ours", "small") if setting.ours else ():
-                    print(f"Last words of {server}:\n{found.log(server)}", file=sys.stderr)
+                for server in ("ours", "small") if context.ours else ():
+                    print(f"Log of the {server} server:\n{host.log(server)}", file=sys.stderr)
                 failed.append(name)
     print()
     print(report.table(rows))
-    print(f"\nKept in {report.keep(rows, quick=asked.quick)}")
+    print(f"\nResults saved to {report.keep(rows, quick=options.quick)}")
     if failed:
-        sys.exit(f"No answer to: {', '.join(failed)}")
+        sys.exit(f"Failed benchmarks: {', '.join(failed)}")
 
 
-def _set_up(found: Machine, asked: argparse.Namespace, *, serving: bool) -> Setting:
-    less = 10 if asked.quick else 1
-    size = asked.size or _SIZE // less
+def _set_up(host: Machine, options: argparse.Namespace, *, serving: bool) -> Setting:
+    divisor = 10 if options.quick else 1
+    size = options.size or _SIZE // divisor
     with _said(f"loading {size:,} change requests"):
-        ground = load(found, size)
-        start_database(found)
+        dataset = load(host, size)
+        start_database(host)
     ours = small = baseline = 0
     if serving:
         with _said("starting the servers"):
-            ours = found.serve("ours")
-            small = found.serve("small", database=SMALL)
-            baseline = found.serve("baseline", application="benchmarks.baseline.wsgi", **_BASELINE)
-    os.environ.update(found.environment())
-    import django  # noqa: PLC0415 -- the settings name the services that run now
+            ours = host.serve("ours")
+            small = host.serve("small", database=SMALL)
+            baseline = host.serve("baseline", application="benchmarks.baseline.wsgi", **_BASELINE)
+    os.environ.update(host.environment())
+    import django  # noqa: PLC0415 -- the settings need the running services
 
     django.setup()
-    rounds, seconds = (2, 0.25) if asked.quick else (5, 0.7)
-    entries = asked.entries or _ENTRIES // less
-    return Setting(found, ground, ours, baseline, small, rounds, seconds, entries)
+    rounds, seconds = (2, 0.25) if options.quick else (5, 0.7)
+    entries = options.entries or _ENTRIES // divisor
+    return Setting(host, dataset, ours, baseline, small, rounds, seconds, entries)
 
 
-def _answers(name: str, setting: Setting) -> list[report.Row]:
-    question = importlib.import_module(f"benchmarks.questions.{name}")
-    # What a question starts ends with it, and takes no processor from the next.
+def _answers(name: str, context: Setting) -> list[report.Row]:
+    module = importlib.import_module(f"benchmarks.questions.{name}")
+    # Stop each benchmark's processes afterwards, so they take no CPU from the next one.
     with _said(name), ExitStack() as processes:
-        own = replace(setting, machine=replace(setting.machine, processes=processes))
-        rows: list[report.Row] = list(question.measure(own))
+        scoped_context = replace(context, machine=replace(context.machine, processes=processes))
+        rows: list[report.Row] = list(module.measure(scoped_context))
     for row in rows:
         figures = f"{row.ratio:.2f} {row.goal} ({row.baseline or '-'}, {row.ours or '-'})"
         print(f"    {row.what}: {figures}", flush=True)
@@ -100,11 +104,11 @@ def _answers(name: str, setting: Setting) -> list[report.Row]:
 
 
 @contextmanager
-def _said(what: str) -> Iterator[None]:
-    print(f"bench: {what} … (load {os.getloadavg()[0]:.1f})", flush=True)
-    began = time.monotonic()
+def _said(label: str) -> Iterator[None]:
+    print(f"bench: {label} … (load {os.getloadavg()[0]:.1f})", flush=True)
+    started_at = time.monotonic()
     yield
-    print(f"bench: {what}: {time.monotonic() - began:.0f} s", flush=True)
+    print(f"bench: {label}: {time.monotonic() - started_at:.0f} s", flush=True)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
-"""A closed-loop HTTP client: so many connections, each asks again as soon as it was answered.
+"""A closed-loop HTTP load generator: each connection sends its next request after a response.
 
-Plain sockets and one thread: the client shares the machine with the server, so it must cost little.
+It uses plain sockets and one thread, because it shares the CPU with the server.
 """
 
 import selectors
@@ -16,7 +16,7 @@ _LENGTH = b"\r\ncontent-length:"
 
 @dataclass(frozen=True)
 class Request:
-    """One request, as the bytes that go over the wire."""
+    """An HTTP request."""
 
     path: str
     method: str = "GET"
@@ -24,7 +24,7 @@ class Request:
     body: bytes = b""
 
     def wire(self) -> bytes:
-        """Return the bytes."""
+        """Return the request as bytes."""
         lines = [f"{self.method} {self.path} HTTP/1.1", "Host: localhost"]
         lines += [f"{name}: {value}" for name, value in self.headers]
         if self.body:
@@ -34,24 +34,24 @@ class Request:
 
 @dataclass
 class Load:
-    """What one burst of requests showed; times in seconds."""
+    """The duration and latencies of one burst of requests, in seconds."""
 
     seconds: float = 0.0
     latencies: list[float] = field(default_factory=list)
 
     @property
     def rate(self) -> float:
-        """Answers a second."""
+        """Responses per second."""
         return len(self.latencies) / self.seconds
 
     def percentile(self, percent: int) -> float:
-        """Return the latency that so many percent of the answers kept within."""
+        """Return the latency at the given percentile."""
         ordered = sorted(self.latencies)
         return ordered[min(len(ordered) - 1, len(ordered) * percent // 100)]
 
 
 class WrongAnswer(RuntimeError):
-    """The server answered something else: what was measured would be worth nothing."""
+    """The server returned an unexpected response, which invalidates the measurement."""
 
 
 @dataclass
@@ -62,7 +62,7 @@ class _Connection:
     asked_at: float = 0.0
     seen: bytes = b""
     missing: int = -1
-    """Bytes that the answer still lacks; -1 before its head is complete."""
+    """Response bytes still to be read, or -1 until the headers are complete."""
 
     def ask(self) -> None:
         self.seen, self.missing = b"", -1
@@ -71,10 +71,10 @@ class _Connection:
         self.socket.sendall(request)
 
     def take(self) -> bool:
-        """Read what is there; say whether the answer is complete."""
+        """Read the available data and return whether the response is complete."""
         block = self.socket.recv(262_144)
         if not block:
-            raise WrongAnswer(f"The server hung up after {self.seen[:200]!r}.")
+            raise WrongAnswer(f"The server closed the connection after {self.seen[:200]!r}.")
         if self.missing >= 0:
             self.missing -= len(block)
         else:
@@ -89,9 +89,9 @@ class _Connection:
         head = self.seen[:end].lower()
         status = int(head[9:12])
         if status != self.expect:
-            raise WrongAnswer(f"{status} instead of {self.expect}: {self.seen[:1500]!r}")
-        at = head.find(_LENGTH)
-        length = int(head[at + len(_LENGTH) :].split(b"\r\n", 1)[0]) if at >= 0 else 0
+            raise WrongAnswer(f"Expected status {self.expect}, got {status}: {self.seen[:1500]!r}")
+        position = head.find(_LENGTH)
+        length = int(head[position + len(_LENGTH) :].split(b"\r\n", 1)[0]) if position >= 0 else 0
         self.missing = length - (len(self.seen) - end - len(_END))
 
 
@@ -103,43 +103,45 @@ def drive(
     clients: int = CLIENTS,
     expect: int = 200,
 ) -> Load:
-    """Ask for ``seconds`` and return what came of it.
+    """Send requests for ``seconds`` and return the measurements.
 
     Args:
-        requests: given a client's number, yields its requests; they need not end.
-        expect: the status of every answer.
+        requests: yields the requests for a given client number, possibly without end.
+        expect: the status that every response must have.
 
     Raises:
-        WrongAnswer: the server answered something else.
+        UnexpectedResponseError: a response had another status.
     """
-    load = Load()
-    with selectors.DefaultSelector() as waiting:
+    measurement = Load()
+    with selectors.DefaultSelector() as selector:
         connections = [
             _Connection(_connected(port), requests(number), expect) for number in range(clients)
         ]
-        began = time.perf_counter()
+        started_at = time.perf_counter()
         for connection in connections:
-            waiting.register(connection.socket, selectors.EVENT_READ, connection)
+            selector.register(connection.socket, selectors.EVENT_READ, connection)
             connection.ask()
-        _loop(waiting, load, until=began + seconds, open_ones=clients)
-        load.seconds = time.perf_counter() - began
+        _loop(selector, measurement, until=started_at + seconds, open_ones=clients)
+        measurement.seconds = time.perf_counter() - started_at
         for connection in connections:
             connection.socket.close()
-    return load
+    return measurement
 
 
-def _loop(waiting: selectors.BaseSelector, load: Load, *, until: float, open_ones: int) -> None:
+def _loop(
+    selector: selectors.BaseSelector, measurement: Load, *, until: float, open_ones: int
+) -> None:
     while open_ones:
-        for key, _ in waiting.select():
+        for key, _ in selector.select():
             connection: _Connection = key.data
             if not connection.take():
                 continue
             now = time.perf_counter()
-            load.latencies.append(now - connection.asked_at)
+            measurement.latencies.append(now - connection.asked_at)
             if now < until:
                 connection.ask()
             else:
-                waiting.unregister(connection.socket)
+                selector.unregister(connection.socket)
                 open_ones -= 1
 
 
@@ -150,11 +152,11 @@ def _connected(port: int) -> socket.socket:
 
 
 def always(request: Request) -> Callable[[int], Iterator[bytes]]:
-    """Return what makes every client ask the same again and again."""
-    wire = request.wire()
+    """Return a request source that repeats one request forever."""
+    payload = request.wire()
 
     def requests(_number: int) -> Iterator[bytes]:
         while True:
-            yield wire
+            yield payload
 
     return requests

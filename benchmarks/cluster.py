@@ -1,4 +1,4 @@
-"""A sandbox cluster, and a project that deploys to it."""
+"""Start a sandbox cluster and set up a project that deploys to it."""
 
 import sys
 import time
@@ -15,7 +15,7 @@ _SOON: Final = 600.0
 
 
 def on_a_new_cluster(machine: Machine, policy: str, **rules: Any) -> tuple[Ground, Api]:
-    """Return both under a policy of that name; the project of an earlier question moves there."""
+    """Return the project and cluster client, under a new policy. An existing project is reused."""
     port = free_port()
     command = [sys.executable, "-m", "devkit.sandbox_cluster", "--port", str(port)]
     machine.spawn("cluster", [*command, "--start-delay", "0.05"])
@@ -23,7 +23,7 @@ def on_a_new_cluster(machine: Machine, policy: str, **rules: Any) -> tuple[Groun
     until(lambda: _answers(api))
     if Cluster.objects.filter(name="sandbox").update(server=api.url):
         ground = Ground.there()
-        ground.count = Release.objects.count()  # past the numbers that it has used
+        ground.count = Release.objects.count()  # skip the version numbers already used
     else:
         ground = Ground.make()
         ground.on_cluster(api.url)
@@ -35,15 +35,15 @@ def on_a_new_cluster(machine: Machine, policy: str, **rules: Any) -> tuple[Groun
 def _answers(api: Api) -> bool:
     try:
         api.namespace()
-    except Exception:  # noqa: BLE001 -- not there yet, in the words of httpx
+    except Exception:  # noqa: BLE001 -- any error means that it is not ready yet
         return False
     return True
 
 
-def until(there: Callable[[], object]) -> None:
-    """Return as soon as it is so."""
+def until(condition: Callable[[], object]) -> None:
+    """Poll until ``condition`` is true, or raise TimeoutError."""
     deadline = time.monotonic() + _SOON
-    while not there():
+    while not condition():
         if time.monotonic() > deadline:
-            raise TimeoutError("It did not happen in time.")
+            raise TimeoutError("Timed out waiting for the condition.")
         time.sleep(0.02)

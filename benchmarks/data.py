@@ -1,4 +1,4 @@
-"""The data: one change request made by the actions, then multiplied by SQL to a history of years."""
+"""Benchmark data: one change request created through the actions, then copied many times in SQL."""
 
 import json
 import os
@@ -20,13 +20,13 @@ FIRST = 1001
 """The number of the first copied change request."""
 PROJECTS = 200
 AWAITING = range(FIRST + 1 * PROJECTS, FIRST + 2 * PROJECTS)
-"""The change requests that wait for a signature: the same ones, whatever the size."""
+"""The change requests that await approval. They are the same for every dataset size."""
 DEPLOYED = range(FIRST + 3 * PROJECTS, FIRST + 4 * PROJECTS)
 
 
 @dataclass(frozen=True)
 class Ground:
-    """Who calls, and with what. Tokens and sessions are plain texts."""
+    """The dataset's size, and the plaintext tokens and session keys of its users."""
 
     size: int
     tokens: Mapping[str, str]
@@ -36,7 +36,7 @@ class Ground:
 
 
 def load(machine: Machine, size: int) -> Ground:
-    """Fill the database with ``size`` change requests, and the small one with a tenth of them."""
+    """Load ``size`` change requests into the main database and a tenth of them into the small one."""
     with loading(machine):
         machine.postgres.prepare(DATABASE)
         machine.manage("migrate", "--verbosity", "0")
@@ -44,27 +44,27 @@ def load(machine: Machine, size: int) -> Ground:
             "migrate", "--verbosity", "0", "--run-syncdb",
             DJANGO_SETTINGS_MODULE="benchmarks.baseline.settings",
         )  # fmt: skip
-        made = _answer_of(machine, "benchmarks.people", "benchmarks.settings")
+        seeded = _answer_of(machine, "benchmarks.people", "benchmarks.settings")
         baseline = _answer_of(machine, "benchmarks.baseline.people", "benchmarks.baseline.settings")
-        _multiply(machine, made["pattern"], size)
+        _multiply(machine, seeded["pattern"], size)
     return Ground(
         size=size,
-        tokens=made["tokens"],
-        sessions=made["sessions"],
+        tokens=seeded["tokens"],
+        sessions=seeded["sessions"],
         baseline_token=baseline["token"],
         baseline_session=baseline["session"],
     )
 
 
 def _answer_of(machine: Machine, module: str, settings: str) -> dict[str, Any]:
-    """Run a module that builds with Django and return the JSON that it prints."""
+    """Run a seed module and return the JSON that it prints."""
     environment = os.environ | machine.environment(DJANGO_SETTINGS_MODULE=settings)
-    done = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "-m", module],
         cwd=ROOT, env=environment, check=True, stdout=subprocess.PIPE,
     )  # fmt: skip
-    answer: dict[str, Any] = json.loads(done.stdout)
-    return answer
+    output: dict[str, Any] = json.loads(result.stdout)
+    return output
 
 
 def _multiply(machine: Machine, pattern: int, size: int) -> None:
@@ -86,5 +86,5 @@ def _part(machine: Machine, database: str, pattern: int, first: int, last: int) 
 
 
 def projects() -> bytes:
-    """Return the SQL that makes the projects."""
+    """Return the SQL that creates the projects."""
     return (_HERE / "projects.sql").read_bytes()

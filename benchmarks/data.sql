@@ -1,13 +1,13 @@
--- Many projects and a long history, copied from one that went through the actions.
--- Run by a superuser in parts: bench.first … bench.last are the numbers to make, bench.pattern is the
--- change request to copy. What is copied row by row keeps every column that the model has.
+-- Generate a long history by copying one change request that was created through the actions.
+-- A superuser runs this in batches: bench.first to bench.last are the numbers to create, and bench.pattern
+-- is the change request to copy. Rows are copied whole, so they keep every column of the model.
 
-SET session_replication_role = replica;  -- no foreign keys, no deferred triggers: the rows are right by design
+SET session_replication_role = replica;  -- skip foreign keys and deferred triggers; the rows are valid by construction
 ALTER TABLE audit_event DISABLE TRIGGER audit_event_is_composed_here;
 
 CREATE TEMP TABLE part AS
 SELECT n, 1000 + n AS id, 1000 + 1 + (n - 1) % 200 AS project,
-       -- Each round of 200 goes through all projects once; the environments take turns.
+       -- Each round of 200 covers every project once. Rounds alternate between the environments.
        2 * (1000 + 1 + (n - 1) % 200) + ((n - 1) / 200) % 2 AS environment,
        CASE WHEN generation = 1 THEN 'awaiting_approval'
             WHEN generation = 2 THEN 'blocked'
@@ -92,7 +92,7 @@ FROM (SELECT id, min(id) FILTER (WHERE state = 'succeeded') OVER (
       FROM deployments_deployment WHERE replaced_by IS NULL) followed
 WHERE followed.id = d.id AND followed.next IS NOT NULL;
 
--- The first and the last event of the pattern's stream, for each; composed as the trigger composes them.
+-- Copy the submission and approval events to each request, building entries exactly as the trigger does.
 INSERT INTO audit_event (id, uid, xid, recorded_at, db_user, stream, stream_seq, body, type, actor,
                          project, facts, entry, leaf_hash)
 SELECT 10 * part.id + number, told.uid, pg_current_xact_id(), at, 'gatehouse_app',
@@ -119,7 +119,7 @@ CROSS JOIN LATERAL (
 ) told;
 INSERT INTO audit_pending (event_id) SELECT 10 * part.id + number FROM part, generate_series(1, 2) number;
 INSERT INTO audit_stream (stream, last_seq) SELECT 'change-request/' || id, 2 FROM part;
--- Disclosed is what the pattern's own events disclose: under the same keys, and not what was committed to.
+-- Reuse the original events' encrypted personal data. It does not match the copies' commitments.
 INSERT INTO audit_disclosure (event_id, sealed)
 SELECT 10 * part.id + number, old.sealed
 FROM part
@@ -134,7 +134,7 @@ ALTER TABLE audit_event ENABLE ALWAYS TRIGGER audit_event_is_composed_here;
 DROP TABLE part, pattern;
 RESET session_replication_role;
 
--- What is made from here on gets numbers beyond all of these.
+-- Make new rows use IDs above all generated ones.
 SELECT setval(pg_get_serial_sequence(t, c), 2000000)
 FROM (VALUES ('catalog_artifactversion', 'id'), ('releases_release', 'id'), ('releases_releaseitem', 'id'),
              ('releases_evidence', 'id'), ('releases_changerequest', 'number'), ('releases_statement', 'id'),

@@ -1,4 +1,4 @@
-"""Entries by the million, and the processes that seal, sign and publish them."""
+"""Fill the audit log in bulk, and run the sequencer and signer."""
 
 import time
 from collections.abc import Iterator
@@ -13,7 +13,7 @@ from benchmarks.setting import Setting
 
 _LOT = 50_000
 _STREAMS = 1000
-# What the trigger composes, for many at once: stamps, entry and leaf hash are as it makes them.
+# Builds timestamps, entries and leaf hashes in bulk, exactly as the trigger does.
 _FILL = """
 INSERT INTO audit_event (uid, xid, recorded_at, db_user, stream, stream_seq, type, actor, project, facts,
                          entry, leaf_hash)
@@ -45,16 +45,17 @@ _FILLED = "SELECT count(*) FROM audit_event WHERE type = 'bench.filled'"
 
 
 def fill(machine: Machine, entries: int) -> None:
-    """Let the log have as many entries, all of them sealed; what is there counts.
+    """Grow the audit log to ``entries`` entries in total and sequence them all.
 
-    Done as a superuser, in lots, since a million calls would take minutes.
+    Rows are inserted in batches as a superuser, because a million separate calls would take
+    minutes.
     """
     with psycopg.connect(machine.postgres.url("postgres", DATABASE), autocommit=True) as superuser:
-        have, filled = _number(superuser, "SELECT count(*) FROM audit_event"), 0
+        existing, filled = _number(superuser, "SELECT count(*) FROM audit_event"), 0
         filled = _number(superuser, _FILLED)
         superuser.execute("ALTER TABLE audit_event DISABLE TRIGGER audit_event_is_composed_here")
-        for first in range(filled, filled + max(0, entries - have), _LOT):
-            last = min(first + _LOT, filled + entries - have) - 1
+        for first in range(filled, filled + max(0, entries - existing), _LOT):
+            last = min(first + _LOT, filled + entries - existing) - 1
             with superuser.transaction():
                 after = _number(superuser, "SELECT max(id) FROM audit_event")
                 superuser.execute(_FILL, {"first": first, "last": last, "streams": _STREAMS})
@@ -69,14 +70,14 @@ def fill(machine: Machine, entries: int) -> None:
             continue
 
 
-def _number(connection: Connection, statement: str) -> int:
-    row = connection.execute(statement).fetchone()
+def _number(connection: Connection, query: str) -> int:
+    row = connection.execute(query).fetchone()
     return int(row[0] or 0) if row else 0
 
 
 @contextmanager
 def sequencing(machine: Machine) -> Iterator[Connection]:
-    """Yield a connection with which batches may be taken."""
+    """Yield a sequencer connection for processing batches."""
     url = machine.postgres.url("gatehouse_sequencer", DATABASE)
     with psycopg.connect(url, autocommit=True) as connection:
         settle_origin(connection, ORIGIN)
@@ -84,9 +85,9 @@ def sequencing(machine: Machine) -> Iterator[Connection]:
 
 
 @contextmanager
-def running(setting: Setting, *names: str) -> Iterator[None]:
-    """Let processes of `make run` run meanwhile: ``sequencer``, ``signer``."""
-    machine = setting.machine
+def running(context: Setting, *names: str) -> Iterator[None]:
+    """Run the named `make run` processes, such as ``sequencer`` and ``signer``, during the block."""
+    machine = context.machine
     processes = [
         machine.spawn(name, machine.command(name, 1), **machine.environment()) for name in names
     ]
@@ -98,20 +99,20 @@ def running(setting: Setting, *names: str) -> Iterator[None]:
 
 
 def wait_until_signed(machine: Machine, seconds: float = 600) -> None:
-    """Return once all that is in the tree is signed and published."""
+    """Wait until the whole tree is signed and published."""
     signed = "SELECT 1 FROM audit_checkpoint c JOIN audit_tree t ON c.size = t.size"
     _wait_for(machine, f"SELECT EXISTS ({signed})", seconds, "signer")
 
 
 def wait_until_sealed(machine: Machine, seconds: float = 600) -> None:
-    """Return once nothing waits for the sequencer."""
+    """Wait until the sequencer has no pending events."""
     _wait_for(machine, "SELECT NOT EXISTS (SELECT FROM audit_pending)", seconds, "sequencer")
 
 
-def _wait_for(machine: Machine, question: str, seconds: float, name: str) -> None:
+def _wait_for(machine: Machine, query: str, seconds: float, name: str) -> None:
     deadline = time.monotonic() + seconds
     with psycopg.connect(machine.postgres.url("postgres", DATABASE), autocommit=True) as connection:
-        while not _number(connection, question):
+        while not _number(connection, query):
             if time.monotonic() > deadline:
-                raise RuntimeError(f"The {name} is not done:\n{machine.log(name)}")
+                raise RuntimeError(f"Timed out waiting for the {name}:\n{machine.log(name)}")
             time.sleep(0.1)

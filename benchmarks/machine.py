@@ -1,4 +1,4 @@
-"""The services and processes that are measured: real ones, in a directory that goes when they stop."""
+"""Run the real services and processes under test in a temporary directory."""
 
 import os
 import shutil
@@ -23,21 +23,21 @@ from devkit.launcher.valkey import BROKER, CACHE, ValkeyServer
 DATABASE = "bench"
 SMALL = "bench_small"
 ORIGIN = "localhost/gatehouse"
-"""The log's name, and that of the key which the launcher makes."""
+"""The audit log origin, which is also the name of the launcher's signing key."""
 _SECRET = "only-for-measuring-0123456789-0123456789-0123456789"
 
 
 @dataclass(frozen=True)
 class Machine:
-    """A PostgreSQL and a Valkey of the benchmark's own, and what starts processes on them."""
+    """The benchmark's own PostgreSQL and Valkey, with helpers to start processes that use them."""
 
     home: Path
     postgres: PostgresServer
     valkey: ValkeyServer
     processes: ExitStack
 
-    def environment(self, database: str = DATABASE, **more: str) -> dict[str, str]:
-        """Return the variables of the portal's processes on ``database``."""
+    def environment(self, database: str = DATABASE, **overrides: str) -> dict[str, str]:
+        """Return the environment variables for Gatehouse processes that use ``database``."""
         return {
             "DJANGO_SETTINGS_MODULE": "benchmarks.settings",
             "SECRET_KEY": _SECRET,
@@ -56,21 +56,21 @@ class Machine:
             "SIGNER_STATE_FILE": str(self.home / "signer" / "state.json"),
             "DATABASE_SEQUENCER_URL": self.postgres.url("gatehouse_sequencer", database),
             "DATABASE_SIGNER_URL": self.postgres.url("gatehouse_signer", database),
-            # Counted for every call as ever, but the client must not be refused.
+            # Requests are still counted, but the limit is never reached.
             "API_THROTTLE": "100000000/min",
-            **more,
+            **overrides,
         }
 
-    def manage(self, *words: str, **more: str) -> None:
-        """Run a command of `manage.py` as the schema's owner."""
-        environment = os.environ | self.environment(GATEHOUSE_DB_ROLE="owner", **more)
-        command = [sys.executable, "manage.py", *words]
+    def manage(self, *arguments: str, **overrides: str) -> None:
+        """Run a management command as the schema owner."""
+        environment = os.environ | self.environment(GATEHOUSE_DB_ROLE="owner", **overrides)
+        command = [sys.executable, "manage.py", *arguments]
         subprocess.run(command, cwd=ROOT, env=environment, check=True)
 
     def spawn(
         self, name: str, command: Sequence[str], **environment: str
     ) -> subprocess.Popen[bytes]:
-        """Start a process that ends with the benchmark; its output goes to a file."""
+        """Start a process that logs to a file and stops when the benchmark ends."""
         with (self.home / f"{name}.log").open("ab") as log:
             process = subprocess.Popen(
                 command, stdout=log, stderr=log, cwd=ROOT, env=os.environ | environment
@@ -79,34 +79,34 @@ class Machine:
         return process
 
     def installation(self, port: int) -> Installation:
-        """Return what `make run` would know of this machine."""
-        given = self.environment()
-        return Installation(Layout(self.home), given, port)
+        """Return a launcher installation that uses these services."""
+        variables = self.environment()
+        return Installation(Layout(self.home), variables, port)
 
     def command(self, program: str, port: int) -> list[str]:
-        """Return the very command line with which `make run` starts the program."""
-        programs = {each.name: each.command for each in portal(self.installation(port))}
+        """Return the exact command line that `make run` uses for the program."""
+        programs = {entry.name: entry.command for entry in portal(self.installation(port))}
         return list(programs[program])
 
     def serve(
-        self, name: str, *, database: str = DATABASE, application: str = "", **more: str
+        self, name: str, *, database: str = DATABASE, application: str = "", **overrides: str
     ) -> int:
-        """Start a web server as `make run` does and return its port once it answers."""
+        """Start a web server as `make run` does and return its port once it responds."""
         port = free_port()
         command = self.command("web", port)
         if application:
             command[command.index("portal.wsgi")] = application
-        self.spawn(name, command, **self.environment(database, **more))
+        self.spawn(name, command, **self.environment(database, **overrides))
         wait_for(port, self.home / f"{name}.log")
         return port
 
     def log(self, name: str) -> str:
-        """Return what a process said last."""
+        """Return the end of a process's log."""
         return (self.home / f"{name}.log").read_text(errors="replace")[-4000:]
 
 
 def end(process: subprocess.Popen[bytes]) -> None:
-    """Tell a process to stop, and wait until it did."""
+    """Terminate a process and wait for it to exit."""
     process.terminate()
     try:
         process.wait(timeout=15)
@@ -116,7 +116,7 @@ def end(process: subprocess.Popen[bytes]) -> None:
 
 
 def wait_for(port: int, log: Path, seconds: float = 60) -> None:
-    """Return once the server on ``port`` answers."""
+    """Wait until the server on ``port`` responds."""
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
         try:
@@ -124,7 +124,7 @@ def wait_for(port: int, log: Path, seconds: float = 60) -> None:
         except OSError:
             time.sleep(0.1)
         except WrongAnswer:
-            return  # it speaks HTTP
+            return  # any HTTP response will do
         else:
             return
     raise RuntimeError(f"The server did not start:\n{log.read_text(errors='replace')[-4000:]}")
@@ -136,7 +136,7 @@ def _ask(port: int) -> Load:
 
 @contextmanager
 def machine() -> Iterator[Machine]:
-    """Yield a machine with an empty database; everything is gone afterwards."""
+    """Yield a machine with an empty database, and delete all its files afterwards."""
     home = Path(tempfile.mkdtemp(prefix="gatehouse-bench-"))
     postgres = PostgresServer(
         data=postgres_identity().data_directory(home), sockets=socket_directory(home)
@@ -150,15 +150,15 @@ def machine() -> Iterator[Machine]:
         postgres.initialise()
         valkey.configure()
         processes = stack.enter_context(ExitStack())
-        found = Machine(home, postgres, valkey, processes)
-        found.spawn("valkey", valkey.command())
+        host = Machine(home, postgres, valkey, processes)
+        host.spawn("valkey", valkey.command())
         valkey.wait_until_ready()
-        yield found
+        yield host
 
 
 @contextmanager
 def loading(machine: Machine) -> Iterator[None]:
-    """Run PostgreSQL without forcing commits to the disk: for the set-up only."""
+    """Run PostgreSQL without flushing commits to disk, for loading data only."""
     server = replace(machine.postgres, durable=False)
     with (machine.home / "postgres.log").open("ab") as log:
         process = subprocess.Popen(server.command(), stderr=log, start_new_session=True)
@@ -166,13 +166,13 @@ def loading(machine: Machine) -> Iterator[None]:
         server.wait_until_ready()
         yield
     finally:
-        # Fast shutdown, which writes a checkpoint: what was loaded is then on the disk.
+        # A fast shutdown writes a checkpoint, which flushes the loaded data to disk.
         process.send_signal(2)
         process.wait(timeout=120)
 
 
 def start_database(machine: Machine) -> None:
-    """Start PostgreSQL as `make run` does: an acknowledged commit is on the disk."""
+    """Start PostgreSQL with durable commits, as `make run` does."""
     with (machine.home / "postgres.log").open("ab") as log:
         process = subprocess.Popen(machine.postgres.command(), stderr=log, start_new_session=True)
     machine.processes.callback(_stop_database, process)

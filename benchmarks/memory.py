@@ -1,4 +1,4 @@
-"""What another process holds, in MB."""
+"""Measure another process's memory use, in MB."""
 
 import re
 import subprocess
@@ -6,17 +6,20 @@ import time
 from pathlib import Path
 
 
-def memory_of(pid: int, measure: str = "VmRSS") -> float:
-    """Return it as proc_pid_status(5) has it; 0 of one that has just ended."""
+def memory_of(pid: int, field: str = "VmRSS") -> float:
+    """Return a memory field from proc_pid_status(5), or 0 if the process has just exited."""
     status = Path(f"/proc/{pid}/status").read_text(encoding="utf-8")
-    found = re.search(rf"{measure}:\s*(\d+)", status)
-    return int(found[1]) / 1024 if found else 0
+    match = re.search(rf"{field}:\s*(\d+)", status)
+    return int(match[1]) / 1024 if match else 0
 
 
 def peak_of(process: subprocess.Popen[bytes]) -> float:
-    """Wait for its end, and return the most. ``ru_maxrss`` would begin at what its parent holds."""
-    most = 0.0
+    """Wait for a process to exit and return its peak memory.
+
+    ``ru_maxrss`` is not used, because it starts at the parent's memory use.
+    """
+    peak = 0.0
     while process.poll() is None:
-        most = max(most, memory_of(process.pid, "VmHWM"))
+        peak = max(peak, memory_of(process.pid, "VmHWM"))
         time.sleep(0.01)
-    return most
+    return peak

@@ -1,6 +1,6 @@
-"""Run by the set-up: people, a policy, and one change request, all through the actions.
+"""Create users, a policy and one change request through the actions.
 
-Prints who may call, as JSON.
+Prints the users' tokens and session keys as JSON.
 """
 
 import io
@@ -40,37 +40,39 @@ CALLERS = ("admin", "sofia", "tom", "bench-ci")
 
 
 def main() -> None:
-    """Build, and say who may call."""
-    # Nudges are lost here, where no worker listens; that is no news.
+    """Create the data and print the credentials."""
+    # No worker is running, so warnings about unqueued tasks are expected.
     logging.disable(logging.WARNING)
     request = _pattern()
     _projects()
-    people = {name: User.objects.get(username=name) for name in CALLERS}
-    answer: dict[str, Any] = {
+    users = {name: User.objects.get(username=name) for name in CALLERS}
+    output: dict[str, Any] = {
         "pattern": request.number,
-        "tokens": {name: factories.token(user) for name, user in people.items()},
-        "sessions": {name: session_of(people[name]) for name in ("admin", "sofia")},
+        "tokens": {name: factories.token(user) for name, user in users.items()},
+        "sessions": {name: session_of(users[name]) for name in ("admin", "sofia")},
     }
-    sys.stdout.write(json.dumps(answer))
+    sys.stdout.write(json.dumps(output))
 
 
 def _pattern() -> ChangeRequest:
-    """Return a change request that lacks one signature of two."""
+    """Create the change request to copy, which has one of its two required approvals."""
     project = factories.staffed_project("pattern")
-    machine = factories.service_account(project, "bench-ci").user
+    service_account = factories.service_account(project, "bench-ci").user
     title, document = DOCUMENTS["staging"]
     policy = create_policy(name="staging", title=title, by=factories.admin())
     draft = save_policy_version(policy, document=document, by=factories.admin())
     version = publish_policy(draft, by=factories.admin())
     environment = project.environments.get(name="staging")
     activate_policy(environment, version, by=factories.admin())
-    built = factories.version(project, "api", by=machine)
-    numbers = measured(coverage=91, lines=4210, duration_minutes=6)
-    reports = {"junit": junit("api"), **numbers, "sarif": sarif()}
+    artifact_version = factories.version(project, "api", by=service_account)
+    coverage_reports = measured(coverage=91, lines=4210, duration_minutes=6)
+    reports = {"junit": junit("api"), **coverage_reports, "sarif": sarif()}
     for kind, content in reports.items():
-        add_evidence(built, kind=kind, stream=io.BytesIO(content), by=machine)
-    release = seal_release(project, version="2026.0", artifact_versions=[built.pk], by=machine)
-    request = submit(release, environment, reason="the spring release", by=machine)
+        add_evidence(artifact_version, kind=kind, stream=io.BytesIO(content), by=service_account)
+    release = seal_release(
+        project, version="2026.0", artifact_versions=[artifact_version.pk], by=service_account
+    )
+    request = submit(release, environment, reason="the spring release", by=service_account)
     _sign(request, "tom")
     request.refresh_from_db()
     assert request.state == "awaiting_approval", request.blocking
@@ -98,7 +100,7 @@ def _projects() -> None:
 
 
 def session_of(user: Any, store: Callable[[], Any] = SessionStore) -> str:
-    """Return the key of a session in which the person is signed in."""
+    """Create a signed-in session for the user and return its key."""
     session = store()
     session[SESSION_KEY] = str(user.pk)
     session[BACKEND_SESSION_KEY] = "django.contrib.auth.backends.ModelBackend"

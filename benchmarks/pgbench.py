@@ -1,4 +1,4 @@
-"""PostgreSQL's own load generator: what the database can do when no Python stands before it."""
+"""Use pgbench to measure what the database can do without Python in front of it."""
 
 import os
 import re
@@ -33,7 +33,7 @@ BODY = (
     ',"authors":"1234567890123456789012345678901234567890123"},'
     '"project":"service-1","source":{"channel":"api","request":"00000000-0000-0000-0000-000000000000"},"type":"catalog.artifact_version_registered"}'
 )
-"""What `register_artifact_version` says of itself."""
+"""The audit event body that `register_artifact_version` records."""
 SEALED = (
     '{"usr_0123456789abcdef0123": {'
     '"actor": "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDEyMzQ1Njc4OTAxMjM0'
@@ -43,7 +43,7 @@ SEALED = (
     '"authors": "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDEyMzQ1Njc4OTAxMjM0'
     'NTY3ODkwMTIzNDU2Nzg5MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nw=="}}'
 )
-"""What it keeps under a key besides: three values, closed."""
+"""The event's three encrypted personal data values."""
 _EVENT = """
 WITH written AS (
     INSERT INTO audit_event (stream, body)
@@ -58,12 +58,12 @@ _COMMIT = "COMMIT;\n"
 
 
 VERSION = _VERSION + _COMMIT
-"""What each client repeats: an artifact version as `register_artifact_version` writes it."""
+"""The script that each client repeats: the inserts of `register_artifact_version`."""
 VERSION_WITH_EVENT = _VERSION + _EVENT + _COMMIT
 
 
 def pgbench(machine: Machine, script: str, seconds: float, clients: int = CLIENTS) -> Load:
-    """Run the script as the application's role: prepared, ``:body`` and ``:sealed`` as parameters."""
+    """Run a script as the application role, with ``:body`` and ``:sealed`` as prepared parameters."""
     with tempfile.TemporaryDirectory() as home:
         path = Path(home) / "script.sql"
         path.write_text(script)
@@ -72,19 +72,19 @@ def pgbench(machine: Machine, script: str, seconds: float, clients: int = CLIENT
         command += ["--client", str(clients), "--jobs", str(min(2, clients))]
         command += ["--time", str(max(1, round(seconds)))]
         command += ["--file", os.fspath(path), machine.postgres.url("gatehouse_app", DATABASE)]
-        done = subprocess.run(command, capture_output=True, text=True, check=True)
-    return _load(done.stdout)
+        result = subprocess.run(command, capture_output=True, text=True, check=True)
+    return _load(result.stdout)
 
 
-def _load(said: str) -> Load:
-    count = int(_found(r"actually processed: (\d+)", said))
-    rate = float(_found(r"tps = ([\d.]+)", said))
-    mean = float(_found(r"latency average = ([\d.]+)", said)) / 1000
+def _load(output: str) -> Load:
+    count = int(_found(r"actually processed: (\d+)", output))
+    rate = float(_found(r"tps = ([\d.]+)", output))
+    mean = float(_found(r"latency average = ([\d.]+)", output)) / 1000
     return Load(seconds=count / rate, latencies=[mean] * count)
 
 
-def _found(pattern: str, said: str) -> str:
-    found = re.search(pattern, said)
-    if found is None:
-        raise RuntimeError(f"pgbench said something else:\n{said}")
-    return found[1]
+def _found(pattern: str, output: str) -> str:
+    match = re.search(pattern, output)
+    if match is None:
+        raise RuntimeError(f"Unexpected pgbench output:\n{output}")
+    return match[1]

@@ -1,4 +1,4 @@
--- 200 projects like the pattern's, with its environments, policies in force, artifacts and people.
+-- Create 200 copies of the template project, with its environments, active policies, artifacts and members.
 SET session_replication_role = replica;
 
 INSERT INTO catalog_project (id, slug, name, description, risk_tier, created_at, created_by_id)
@@ -15,7 +15,7 @@ INSERT INTO releases_policyactivation (environment_id, policy_version_id, activa
 SELECT e.id, a.policy_version_id, a.activated_by_id, now()
 FROM catalog_environment e, (SELECT * FROM releases_policyactivation ORDER BY id LIMIT 1) a WHERE e.id > 1000;
 
--- Eight artifacts a project: the last seven are for those who register versions at the same time.
+-- One artifact per project, plus 64 in the first project for clients that register versions concurrently.
 INSERT INTO catalog_artifact (id, project_id, name, kind)
 SELECT 1000 + n, 1000 + n, 'api', 'image' FROM generate_series(1, 200) n;
 INSERT INTO catalog_artifact (id, project_id, name, kind)

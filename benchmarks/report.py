@@ -1,4 +1,4 @@
-"""The table, and the same as JSON."""
+"""Format benchmark results as a table and save them as JSON."""
 
 import json
 import os
@@ -13,7 +13,7 @@ RESULTS = Path(__file__).resolve().parent / "results" / "latest.json"
 
 @dataclass(frozen=True)
 class Row:
-    """One line of the table. ``goal`` is the bound of ``ratio``; None is for information."""
+    """A row of the results table. ``at_least`` or ``at_most`` sets an optional goal for ``ratio``."""
 
     what: str
     baseline: str
@@ -24,14 +24,14 @@ class Row:
 
     @property
     def goal(self) -> str:
-        """The goal in words."""
+        """The goal, formatted for the table."""
         if self.at_least is not None:
             return f"≥ {self.at_least:g}"
         return f"≤ {self.at_most:g}" if self.at_most is not None else ""
 
     @property
     def met(self) -> bool | None:
-        """Whether the goal was reached; None where there is none."""
+        """Whether the goal was met, or None if there is no goal."""
         if self.at_least is not None:
             return self.ratio >= self.at_least
         return self.ratio <= self.at_most if self.at_most is not None else None
@@ -41,10 +41,10 @@ _HEADS = ("what", "baseline", "ours", "ratio", "goal", "met")
 
 
 def table(rows: Sequence[Row]) -> str:
-    """Return the rows as a table in Markdown."""
-    words = {True: "yes", False: "no", None: ""}
+    """Return the rows as a Markdown table."""
+    met_labels = {True: "yes", False: "no", None: ""}
     cells = [
-        (row.what, row.baseline, row.ours, f"{row.ratio:.2f}", row.goal, words[row.met])
+        (row.what, row.baseline, row.ours, f"{row.ratio:.2f}", row.goal, met_labels[row.met])
         for row in rows
     ]
     widths = [max(len(line[column]) for line in [_HEADS, *cells]) for column in range(len(_HEADS))]

@@ -1,4 +1,4 @@
-"""Interleaved rounds: what disturbs the machine disturbs both sides, and the median forgives the rest."""
+"""Measure in interleaved rounds, so that noise affects both sides, and report the medians."""
 
 import statistics
 import time
@@ -12,50 +12,53 @@ Measure = Callable[[], Load]
 
 @dataclass(frozen=True)
 class Pair:
-    """Both sides' loads, round by round."""
+    """The measurements of the baseline and of Gatehouse, one per round."""
 
     baseline: Sequence[Load]
     ours: Sequence[Load]
 
     @property
     def rate_ratio(self) -> float:
-        """Our rate in terms of the baseline's: the median over the rounds."""
-        both = zip(self.ours, self.baseline, strict=True)
-        return statistics.median(ours.rate / baseline.rate for ours, baseline in both)
+        """The median ratio of Gatehouse's rate to the baseline's."""
+        pairs = zip(self.ours, self.baseline, strict=True)
+        return statistics.median(ours.rate / baseline.rate for ours, baseline in pairs)
 
     def latency_ratio(self, percent: int) -> float:
-        """Our latency in terms of the baseline's: the median over the rounds."""
-        both = zip(self.ours, self.baseline, strict=True)
+        """Return the median ratio of Gatehouse's latency to the baseline's."""
+        pairs = zip(self.ours, self.baseline, strict=True)
         return statistics.median(
-            ours.percentile(percent) / baseline.percentile(percent) for ours, baseline in both
+            ours.percentile(percent) / baseline.percentile(percent) for ours, baseline in pairs
         )
 
 
 def interleaved(baseline: Measure, ours: Measure, rounds: int) -> Pair:
-    """Return the loads of both sides after one round to warm up."""
+    """Measure both sides alternately, after one warm-up round."""
     baseline()
     ours()
-    loads = [(baseline(), ours()) for _ in range(rounds)]
-    return Pair([pair[0] for pair in loads], [pair[1] for pair in loads])
+    measurements = [(baseline(), ours()) for _ in range(rounds)]
+    return Pair([pair[0] for pair in measurements], [pair[1] for pair in measurements])
 
 
-def rate(loads: Sequence[Load]) -> str:
-    """Return the median rate for the table."""
-    return f"{statistics.median(load.rate for load in loads):,.0f}/s"
+def rate(measurements: Sequence[Load]) -> str:
+    """Format the median rate for the table."""
+    return f"{statistics.median(measurement.rate for measurement in measurements):,.0f}/s"
 
 
-def latency(loads: Sequence[Load], percent: int) -> str:
-    """Return the median latency for the table."""
-    return f"{statistics.median(load.percentile(percent) for load in loads) * 1000:.1f} ms"
+def latency(measurements: Sequence[Load], percent: int) -> str:
+    """Format the median latency for the table."""
+    return (
+        f"{statistics.median(measurement.percentile(percent) for measurement in measurements) * 1000:.1f} "
+        "ms"
+    )
 
 
 def timed(function: Callable[[], object], times: int) -> Load:
-    """Return how long the function takes, called in a row."""
-    load = Load()
-    began = time.perf_counter()
+    """Call a function repeatedly and return its timings."""
+    measurement = Load()
+    started_at = time.perf_counter()
     for _ in range(times):
-        asked = time.perf_counter()
+        called_at = time.perf_counter()
         function()
-        load.latencies.append(time.perf_counter() - asked)
-    load.seconds = time.perf_counter() - began
-    return load
+        measurement.latencies.append(time.perf_counter() - called_at)
+    measurement.seconds = time.perf_counter() - started_at
+    return measurement

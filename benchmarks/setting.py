@@ -1,4 +1,4 @@
-"""What a question is given: the machine, its data, the servers, and how long it may take."""
+"""The context passed to each benchmark: services, data, servers and run length."""
 
 from dataclasses import dataclass
 
@@ -10,7 +10,11 @@ from benchmarks.rounds import Measure
 
 @dataclass(frozen=True)
 class Setting:
-    """Everything by name. The ports are of servers on the full history, but ``small``; 0 where none runs."""
+    """A benchmark's inputs.
+
+    ``ours`` and ``baseline`` are the ports of servers on the full dataset, and ``small`` is the
+    port of one on a tenth of it. A port is 0 if its server is not running.
+    """
 
     machine: Machine
     ground: Ground
@@ -19,36 +23,37 @@ class Setting:
     small: int
     rounds: int
     seconds: float
-    """Of one burst."""
+    """Duration of one burst of requests."""
     entries: int
-    """Of the log, where it must be long."""
+    """Audit log size for the benchmarks that need a long log."""
 
     def token(self, name: str) -> tuple[tuple[str, str], ...]:
-        """Return the header with which one of our accounts calls."""
+        """Return the Authorization header for a Gatehouse user."""
         return (("Authorization", f"Bearer {self.ground.tokens[name]}"),)
 
     def session(self, name: str) -> tuple[tuple[str, str], ...]:
-        """Return the header with which one of our people looks at pages."""
+        """Return the session cookie header for a Gatehouse user."""
         return (("Cookie", f"sessionid={self.ground.sessions[name]}"),)
 
     @property
     def baseline_token(self) -> tuple[tuple[str, str], ...]:
-        """The header with which the baseline's account calls."""
+        """The Authorization header for the baseline account."""
         return (("Authorization", f"Token {self.ground.baseline_token}"),)
 
     @property
     def baseline_session(self) -> tuple[tuple[str, str], ...]:
-        """The header with which the baseline's account looks at pages."""
+        """The session cookie header for the baseline account."""
         return (("Cookie", f"sessionid={self.ground.baseline_session}"),)
 
     def polling(self, port: int, request: Request, *, expect: int = 200) -> Measure:
-        """Return what measures one request, asked again and again by eight clients."""
+        """Return a function that measures a request repeated by eight concurrent clients."""
         return lambda: drive(port, always(request), seconds=self.seconds, expect=expect)
 
     def one_at_a_time(self, port: int, request: Request) -> Measure:
-        """Return the same for a single client: the time an answer takes on an idle server.
+        """Return a function that measures a request's latency with a single client on an idle server.
 
-        Each thread of the server has answered before: a new connection to the database plans every statement.
+        All server threads are warmed up first, because a new database connection must plan every
+        query.
         """
         self.polling(port, request)()
         return lambda: drive(port, always(request), seconds=self.seconds / 2, clients=1)

@@ -1,8 +1,8 @@
-"""The portal as it is served, on the benchmark's own services, with a second, smaller database beside it."""
+"""Gatehouse's settings for the benchmark services, with a second, smaller database."""
 
 from portal.settings.base import *  # noqa: F403 -- settings build on base
 
-# The same people and projects with a tenth of the history.
+# The same users and projects with a tenth of the history.
 DATABASES["small"] = {**DATABASES["default"], "NAME": "bench_small"}  # noqa: F405 -- settings build on base by star import
 STORAGES = {
     **STORAGES,  # noqa: F405 -- settings build on base by star import

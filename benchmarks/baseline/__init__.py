@@ -1,1 +1,1 @@
-"""What our figures are compared with: the same rows served in the plain way, by the same server."""
+"""The baseline: a plain Django project that serves the same rows with the same web server."""

@@ -1,10 +1,10 @@
-"""The baseline's app."""
+"""App configuration for the baseline."""
 
 from django.apps import AppConfig
 
 
 class BaselineConfig(AppConfig):
-    """Named so that its label is short."""
+    """Gives the app a short label."""
 
     name = "benchmarks.baseline"
     label = "baseline"

@@ -1,4 +1,4 @@
-"""The portal's own tables as flat rows, and a table with an ORM audit row beside it."""
+"""Unmanaged models over Gatehouse's tables, and a build table with a conventional audit table."""
 
 from django.contrib.auth.models import AbstractUser
 from django.core.validators import RegexValidator
@@ -6,11 +6,11 @@ from django.db import models
 
 
 class Account(AbstractUser):
-    """Who calls. A user of its own: the portal's belongs to the portal's sign-in."""
+    """The baseline's own user model, independent of Gatehouse's authentication."""
 
 
 class FlatChangeRequest(models.Model):
-    """A change request without anything behind its foreign keys."""
+    """A change request with plain IDs instead of foreign keys."""
 
     number = models.BigAutoField(primary_key=True)
     project_id = models.BigIntegerField()
@@ -33,7 +33,7 @@ class FlatChangeRequest(models.Model):
 
 
 class Build(models.Model):
-    """What CI registers: the fields of an artifact version in one flat row."""
+    """An artifact version as one flat row."""
 
     artifact = models.CharField(max_length=200)
     kind = models.CharField(max_length=10, choices=[("image", "Image"), ("model", "Model")])
@@ -54,7 +54,7 @@ class Build(models.Model):
 
 
 class AuditRow(models.Model):
-    """Who did what to which row: an audit log as it is usually written."""
+    """A conventional audit log row: actor, action and object."""
 
     actor = models.ForeignKey(Account, models.PROTECT, related_name="+")
     action = models.CharField(max_length=40)
@@ -68,7 +68,7 @@ class AuditRow(models.Model):
 
 
 class Person(models.Model):
-    """The portal's people, for pages."""
+    """A Gatehouse user, for the baseline pages."""
 
     username = models.CharField(max_length=150)
     full_name = models.CharField(max_length=150)
@@ -79,7 +79,7 @@ class Person(models.Model):
 
 
 class Project(models.Model):
-    """The portal's projects, for pages."""
+    """A Gatehouse project, for the baseline pages."""
 
     slug = models.CharField(max_length=63)
     name = models.CharField(max_length=100)
@@ -90,7 +90,7 @@ class Project(models.Model):
 
 
 class Environment(models.Model):
-    """The portal's environments, for pages."""
+    """A Gatehouse environment, for the baseline pages."""
 
     name = models.CharField(max_length=63)
     tier = models.CharField(max_length=12)
@@ -101,7 +101,7 @@ class Environment(models.Model):
 
 
 class Release(models.Model):
-    """The portal's releases, for pages."""
+    """A Gatehouse release, for the baseline pages."""
 
     version = models.CharField(max_length=128)
     content_digest = models.CharField(max_length=71)
@@ -112,7 +112,7 @@ class Release(models.Model):
 
 
 class ChangeRequest(models.Model):
-    """The portal's change requests with their relations, for pages."""
+    """A change request with its relations, for the baseline pages."""
 
     number = models.BigAutoField(primary_key=True)
     project = models.ForeignKey(Project, models.DO_NOTHING)
@@ -133,7 +133,7 @@ class ChangeRequest(models.Model):
 
 
 class GateResult(models.Model):
-    """The portal's gate results, for the page of one change request."""
+    """A gate result, for the change request page."""
 
     change_request = models.ForeignKey(ChangeRequest, models.DO_NOTHING, related_name="gates")
     position = models.PositiveSmallIntegerField()
@@ -148,7 +148,7 @@ class GateResult(models.Model):
 
 
 class Approval(models.Model):
-    """The portal's approvals, for the page of one change request."""
+    """An approval, for the change request page."""
 
     change_request = models.ForeignKey(ChangeRequest, models.DO_NOTHING, related_name="approvals")
     person = models.ForeignKey(Person, models.DO_NOTHING)
@@ -163,7 +163,7 @@ class Approval(models.Model):
 
 
 class Event(models.Model):
-    """The portal's events, for the timeline of one change request."""
+    """An audit event, for the change request timeline."""
 
     stream = models.TextField()
     stream_seq = models.BigIntegerField()

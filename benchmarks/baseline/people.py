@@ -1,4 +1,4 @@
-"""Run by the set-up: the baseline's one account. Prints its token and session, as JSON."""
+"""Create the baseline's account and print its token and session key as JSON."""
 
 import json
 import sys
@@ -15,7 +15,7 @@ from benchmarks.baseline.models import Account  # noqa: E402 -- Django has to be
 
 
 def main() -> None:
-    """Build, and say who may call."""
+    """Create the account and print its credentials."""
     account = Account.objects.create_user("plain", "plain@example.com", "three-quiet-harbours")
     token = Token.objects.create(user=account)
     session = SessionStore()

@@ -1,4 +1,4 @@
-"""A Django project as `startproject` and DRF's tutorial leave it, on the benchmark's database."""
+"""Default settings from `startproject` and the DRF tutorial, using the benchmark database."""
 
 import dj_database_url
 

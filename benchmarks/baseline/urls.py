@@ -1,4 +1,4 @@
-"""Addresses like ours."""
+"""Baseline URLs, which mirror Gatehouse's."""
 
 from django.urls import include, path
 from rest_framework.routers import DefaultRouter

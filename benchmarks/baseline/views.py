@@ -1,4 +1,4 @@
-"""The plain ways: a bare view, DRF's ModelViewSet, and a Django template."""
+"""Baseline views: a bare view, DRF model viewsets and Django templates."""
 
 from typing import Any
 
@@ -22,12 +22,12 @@ PAGE_SIZE = 50
 
 
 def bare(_request: HttpRequest) -> HttpResponse:
-    """Answer at once: what the framework and the server cost."""
+    """Return a constant response, to measure framework and server overhead."""
     return JsonResponse({"decision": "pending", "done": False, "reasons": []})
 
 
 class FlatSerializer(serializers.ModelSerializer[FlatChangeRequest]):
-    """All columns."""
+    """Serialize all columns."""
 
     class Meta:
         model = FlatChangeRequest
@@ -35,7 +35,7 @@ class FlatSerializer(serializers.ModelSerializer[FlatChangeRequest]):
 
 
 class FlatViewSet(viewsets.ModelViewSet[FlatChangeRequest]):
-    """Read one, list them."""
+    """Retrieve and list change requests."""
 
     queryset = FlatChangeRequest._default_manager.all()
     serializer_class = FlatSerializer
@@ -43,7 +43,7 @@ class FlatViewSet(viewsets.ModelViewSet[FlatChangeRequest]):
 
 
 class BuildSerializer(serializers.ModelSerializer[Build]):
-    """All columns but who and when."""
+    """Serialize all columns. The user and timestamp are read-only."""
 
     class Meta:
         model = Build
@@ -52,14 +52,14 @@ class BuildSerializer(serializers.ModelSerializer[Build]):
 
 
 class BuildViewSet(viewsets.ModelViewSet[Build]):
-    """Create one, with its audit row in the same transaction."""
+    """Create a build and its audit row in one transaction."""
 
     queryset = Build._default_manager.all()
     serializer_class = BuildSerializer
 
     @transaction.atomic
     def perform_create(self, serializer: Any) -> None:
-        """Save the row and say so in the log."""
+        """Save the build and write its audit row."""
         build = serializer.save(registered_by=self.request.user)
         AuditRow._default_manager.create(
             actor=self.request.user,
@@ -77,7 +77,7 @@ _WITH_RELATIONS = ChangeRequest._default_manager.select_related(
 
 @login_required
 def page_of_list(request: HttpRequest) -> HttpResponse:
-    """Show change requests: one query, one template."""
+    """List change requests with one query and one template."""
     rows = _WITH_RELATIONS.all()
     if "project" in request.GET:
         rows = rows.filter(project__slug=request.GET["project"])

@@ -1,4 +1,5 @@
-"""The same change of a row, kept by django-auditlog, django-pghistory, django-simple-history, and by the log.
+"""Compare the audit log with django-auditlog, django-pghistory and django-simple-history.
 
-They live in an environment of their own (requirements/peers.lock): the portal does not install them.
+These libraries are installed in a separate environment (requirements/peers.lock), because Gatehouse
+does not depend on them.
 """

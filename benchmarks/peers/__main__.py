@@ -1,4 +1,4 @@
-"""Change a row as often as a line of the input says, and answer with the seconds: ``logged 100``."""
+"""Read lines such as ``logged 100``, make that many audited updates and print the elapsed seconds."""
 
 import importlib
 import sys
@@ -19,34 +19,34 @@ _WHERE = {"logged": "Logged", "kept": "Kept", "followed": "Followed"}
 _MANY = 100
 
 
-def changing(side: str) -> Callable[[int], None]:
-    """Return what makes one change and keeps it in the way of that side."""
-    rows = _rows(_model(side))
-    keep = _recording() if side == "recorded" else _nothing
-    context = _context if side == "followed" else nullcontext
+def changing(variant: str) -> Callable[[int], None]:
+    """Return a function that updates one row and audits it with the given variant."""
+    rows = _rows(_model(variant))
+    record_change = _recording() if variant == "recorded" else _nothing
+    context = _context if variant == "followed" else nullcontext
 
     def change(number: int) -> None:
         row = rows[number % _MANY]
         with context(), transaction.atomic():
             before, row.state = row.state, f"state {number}"
             row.save()
-            keep(row, before)
+            record_change(row, before)
 
     return change
 
 
-def _model(side: str) -> type[Fields]:
-    if side in _WHERE:
+def _model(variant: str) -> type[Fields]:
+    if variant in _WHERE:
         tracked = importlib.import_module("benchmarks.peers.tracked.models")
-        found: type[Fields] = getattr(tracked, _WHERE[side])
-        return found
+        model: type[Fields] = getattr(tracked, _WHERE[variant])
+        return model
     return Plain
 
 
 def _rows(model: type[Fields]) -> list[Any]:
     manager: models.Manager[Any] = model._default_manager
     if not manager.exists():
-        made = [
+        rows = [
             model(
                 artifact="part", version=f"1.{number}", digest=f"sha256:{number:064x}",
                 uri="registry.example.com/service-1/part", commit="0" * 40, state="new",
@@ -55,12 +55,12 @@ def _rows(model: type[Fields]) -> list[Any]:
             )
             for number in range(_MANY)
         ]  # fmt: skip
-        manager.bulk_create(made)
+        manager.bulk_create(rows)
     return list(manager.order_by("pk")[:_MANY])
 
 
 def _nothing(_row: Fields, _before: str) -> None:
-    """Keep nothing."""
+    """Record nothing."""
 
 
 def _context() -> Any:
@@ -68,24 +68,28 @@ def _context() -> Any:
 
 
 def _recording() -> Callable[[Fields, str], None]:
-    """Return what writes the event, as an action does."""
+    """Return a function that records an audit event, as an action does."""
     recorder = importlib.import_module("benchmarks.peers.recorded")
-    keep: Callable[[Fields, str], None] = recorder.keeping()
-    return keep
+    record_change: Callable[[Fields, str], None] = recorder.keeping()
+    return record_change
 
 
 def main() -> None:
-    """Answer until the input ends."""
-    sides: dict[str, Callable[[int], None]] = {}
+    """Process commands until the end of the input."""
+    updaters: dict[str, Callable[[int], None]] = {}
     number = 0
     for line in sys.stdin:
-        side, times = line.split()
-        change = sides.setdefault(side, changing(side)) if side not in sides else sides[side]
-        began = time.perf_counter()
+        variant, times = line.split()
+        change = (
+            updaters.setdefault(variant, changing(variant))
+            if variant not in updaters
+            else updaters[variant]
+        )
+        started_at = time.perf_counter()
         for _ in range(int(times)):
             number += 1
             change(number)
-        print(time.perf_counter() - began, flush=True)
+        print(time.perf_counter() - started_at, flush=True)
 
 
 if __name__ == "__main__":

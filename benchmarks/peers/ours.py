@@ -1,4 +1,4 @@
-"""The portal's settings with the flat table beside its own."""
+"""Gatehouse's benchmark settings plus the unaudited model's app."""
 
 from benchmarks.settings import *  # noqa: F403 -- settings build on others
 

@@ -1,4 +1,4 @@
-"""The log's own way: the event in the transaction of the change."""
+"""The Gatehouse variant, which records an audit event in the same transaction as the update."""
 
 from collections.abc import Callable
 from typing import Any
@@ -10,7 +10,7 @@ from catalog.models import the_portal
 
 
 class Benched(EventName):
-    """What happens here."""
+    """Audit event types for this benchmark."""
 
     CHANGED = "bench.changed", "{actor} changed {object} of {project} from {before} to {after}."
 
@@ -23,7 +23,7 @@ class _Subject:
 
 
 def keeping() -> Callable[[Fields, str], None]:
-    """Return what records a change of the row."""
+    """Return a function that records a change to a row."""
     by = the_portal()
 
     def keep(row: Fields, before: str) -> None:

@@ -1,4 +1,4 @@
-"""A Django project with the three of them, as their documentation sets them up."""
+"""Settings for the three audit libraries, configured as their documentation recommends."""
 
 import os
 

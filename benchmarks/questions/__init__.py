@@ -1,1 +1,1 @@
-"""One file per question; each yields its rows of the table."""
+"""One module per benchmark. Each has a ``measure()`` function that yields rows of the results table."""

@@ -1,4 +1,4 @@
-"""What a thousand freezes cost whoever may begin, and a full month whoever looks at it."""
+"""The cost of checking 1,000 freezes, and of rendering a busy month in the calendar."""
 
 import time
 from collections.abc import Callable, Iterator
@@ -20,8 +20,8 @@ _CALLS = 200
 _MOST_MILLISECONDS = 5
 _MOST_QUERIES = 10
 
-# Half of them recur, and all are about every environment. That rows have their events is asked at a commit,
-# which never comes.
+# Half of the freezes recur, and all apply to every environment. The check that rows have audit
+# events runs at commit, and this transaction is rolled back.
 _FREEZE = """
 INSERT INTO releases_period (kind, name, reason, starts_at, ends_at, recurrence, time_zone, over_at,
     project_ids, tiers, environment_names, allows, under_way, created_by_id, created_at, why_lifted)
@@ -38,34 +38,34 @@ WHERE number IN (SELECT number FROM releases_changerequest WHERE state = 'deploy
 
 
 def _took(call: Callable[[], object], times: int) -> float:
-    """Return the milliseconds of the middle one."""
-    spent = []
+    """Return the median duration in milliseconds."""
+    durations = []
     for _ in range(times):
-        began = time.perf_counter()
+        started_at = time.perf_counter()
         call()
-        spent.append((time.perf_counter() - began) * 1000)
-    return median(spent)
+        durations.append((time.perf_counter() - started_at) * 1000)
+    return median(durations)
 
 
-def measure(setting: Setting) -> Iterator[Row]:
-    """Both in this process, inside a transaction that is taken back."""
+def measure(context: Setting) -> Iterator[Row]:
+    """Measure both in this process, inside a transaction that is rolled back."""
     request = ChangeRequest.objects.select_related("environment", "release").first()
     if request is None:
-        raise RuntimeError("There is nothing to ask about.")
+        raise RuntimeError("The dataset has no change requests.")
     client = Client(headers={"host": "localhost"})
-    client.cookies["sessionid"] = setting.ground.sessions["sofia"]
+    client.cookies["sessionid"] = context.ground.sessions["sofia"]
     at = timezone.now() + timedelta(minutes=1)
     with transaction.atomic():
-        none = _took(lambda: may_begin(request, at=at), _CALLS)
-        for which, begun in (("to come", 0), ("that have begun", _FREEZES)):
+        without_freezes = _took(lambda: may_begin(request, at=at), _CALLS)
+        for label, hours_back in (("in the future", 0), ("already started", _FREEZES)):
             with connection.cursor() as cursor:
                 cursor.execute("UPDATE releases_period SET lifted_at = now()")
-                cursor.execute(_FREEZE, [_FREEZES, begun])
+                cursor.execute(_FREEZE, [_FREEZES, hours_back])
                 cursor.execute("ANALYZE releases_period")
-            many = _took(lambda: may_begin(request, at=at), _CALLS)
+            with_freezes = _took(lambda: may_begin(request, at=at), _CALLS)
             yield Row(
-                f"may it begin? with {_FREEZES:,} freezes {which} / without: milliseconds",
-                f"{none:.2f} ms", f"{many:.2f} ms", many, at_most=_MOST_MILLISECONDS,
+                f"restriction check with {_FREEZES:,} freezes {label} / without: milliseconds",
+                f"{without_freezes:.2f} ms", f"{with_freezes:.2f} ms", with_freezes, at_most=_MOST_MILLISECONDS,
             )  # fmt: skip
         with connection.cursor() as cursor:
             cursor.execute(_THIS_MONTH, [_CHANGES])

@@ -1,4 +1,4 @@
-"""The time from the last signature to the first change in the cluster."""
+"""Latency from the last approval to the first change in the cluster."""
 
 from collections.abc import Iterator
 
@@ -20,16 +20,16 @@ from tests.deployments.ground import Ground
 _APPROVALS = [{"name": "security", "title": "Security", "roles": ["security"], "required": 1}]
 _GOAL = 0.5
 _WARM_UP = 6
-"""Each process of the worker looks some things up when it does something for the first time."""
+"""Warm-up requests, because each worker process does some lookups only on first use."""
 
 
-def measure(setting: Setting) -> Iterator[Row]:
-    """Sign twenty requests, one after the other, with a worker that has nothing else to do."""
-    ground = _ground(setting.machine)
-    count = 20 if setting.rounds > 3 else 5  # noqa: PLR2004 -- not a quick run
+def measure(context: Setting) -> Iterator[Row]:
+    """Approve 20 requests in sequence with an otherwise idle worker."""
+    ground = _ground(context.machine)
+    count = 20 if context.rounds > 3 else 5  # noqa: PLR2004 -- not a quick run
     for number in range(_WARM_UP):
         _applied_after(ground, number)
-    waits = Load(latencies=[_applied_after(ground, _WARM_UP + each) for each in range(count)])
+    waits = Load(latencies=[_applied_after(ground, _WARM_UP + index) for index in range(count)])
     figures = f"p50 {waits.percentile(50) * 1000:.0f} ms, p95 {waits.percentile(95) * 1000:.0f} ms"
     yield Row(
         "last approval → first apply: p95 in seconds", f"{_GOAL:g} s", figures,
@@ -46,7 +46,7 @@ def _ground(machine: Machine) -> Ground:
 
 
 def _applied_after(ground: Ground, number: int) -> float:
-    """Return the seconds between the two events, by the database's clock."""
+    """Return the seconds from the approval event to the apply event, by the database clock."""
     release = seal_release(
         ground.project,
         version=f"bench.{number}",

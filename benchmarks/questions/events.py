@@ -1,4 +1,4 @@
-"""What the event adds to the transaction that it belongs to."""
+"""The overhead that an audit event adds to its transaction."""
 
 from collections.abc import Iterator
 
@@ -9,14 +9,14 @@ from benchmarks.rounds import interleaved, rate
 from benchmarks.setting import Setting
 
 
-def measure(setting: Setting) -> Iterator[Row]:
+def measure(context: Setting) -> Iterator[Row]:
     """Compare the transaction with and without its event, in SQL, with durable commits."""
-    machine, seconds = setting.machine, setting.seconds
-    for clients, label in ((1, "one after the other"), (CLIENTS, f"{CLIENTS} clients")):
+    machine, seconds = context.machine, context.seconds
+    for clients, label in ((1, "1 client"), (CLIENTS, f"{CLIENTS} clients")):
         pair = interleaved(
             lambda clients=clients: pgbench(machine, VERSION, seconds, clients),
             lambda clients=clients: pgbench(machine, VERSION_WITH_EVENT, seconds, clients),
-            setting.rounds,
+            context.rounds,
         )
         yield Row(
             f"transaction with its event / without, in SQL, {label}", rate(pair.baseline),

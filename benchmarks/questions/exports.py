@@ -1,4 +1,4 @@
-"""How fast the log leaves as a file, against ``COPY`` of the same facts, and in how much memory."""
+"""Speed and memory use of an audit log export, compared with ``COPY`` of the same data."""
 
 import os
 import subprocess
@@ -17,7 +17,7 @@ from devkit.launcher.layout import ROOT
 
 _ROUNDS = 2
 _MOST = 64.0
-"""Megabytes beyond what the process takes before it exports anything."""
+"""The memory limit in MB, on top of what an empty export uses."""
 _PLAIN = {
     "jsonl": """
         COPY (SELECT json_build_object('entry', convert_from(e.entry, 'UTF8')::json, 'index', l.idx,
@@ -34,52 +34,60 @@ _PLAIN = {
 }
 
 
-def measure(setting: Setting) -> Iterator[Row]:
-    """Export everything by the command, in turns with ``COPY``; both write to a file."""
-    machine = setting.machine
-    fill(machine, setting.entries)
-    _, least = _exported(machine, "jsonl", "--after", "999999999")
-    for form, statement in _PLAIN.items():
-        plain = min(_copied(machine, statement) for _ in range(_ROUNDS))
-        runs = [_exported(machine, form) for _ in range(_ROUNDS)]
+def measure(context: Setting) -> Iterator[Row]:
+    """Export the whole log with the command and with ``COPY``. Both write to a file."""
+    machine = context.machine
+    fill(machine, context.entries)
+    _, base_memory = _exported(machine, "jsonl", "--after", "999999999")
+    for file_format, query in _PLAIN.items():
+        plain = min(_copied(machine, query) for _ in range(_ROUNDS))
+        runs = [_exported(machine, file_format) for _ in range(_ROUNDS)]
         seconds = min(seconds for seconds, _ in runs)
-        label = f"export of {setting.entries:,} entries as {form}"
+        label = f"export of {context.entries:,} entries as {file_format}"
         yield Row(
-            f"{label} / COPY of the same", f"{setting.entries / plain:,.0f}/s",
-            f"{setting.entries / seconds:,.0f}/s", plain / seconds, at_least=0.8,
+            f"{label} / COPY of the same data", f"{context.entries / plain:,.0f}/s",
+            f"{context.entries / seconds:,.0f}/s", plain / seconds, at_least=0.8,
         )  # fmt: skip
         peak = max(peak for _, peak in runs)
         yield Row(
-            "  its memory beyond that of an empty export / 64 MB", f"{least:.0f} MB",
-            f"{peak:.0f} MB", (peak - least) / _MOST, at_most=1,
+            "  memory above an empty export / 64 MB", f"{base_memory:.0f} MB",
+            f"{peak:.0f} MB", (peak - base_memory) / _MOST, at_most=1,
         )  # fmt: skip
 
 
-def _copied(machine: Machine, statement: str) -> float:
+def _copied(machine: Machine, query: str) -> float:
     url = machine.postgres.url("gatehouse_app", DATABASE)
     with psycopg.connect(url) as connection, (machine.home / "export").open("wb") as out:
-        began = time.perf_counter()
-        with connection.cursor().copy(statement) as copy:
+        started_at = time.perf_counter()
+        with connection.cursor().copy(query) as copy:
             for data in copy:
                 out.write(data)
-    return time.perf_counter() - began
+    return time.perf_counter() - started_at
 
 
-def _exported(machine: Machine, form: str, *options: str) -> tuple[float, float]:
-    """Return the seconds from its first byte on, and the most megabytes that the command holds."""
+def _exported(machine: Machine, file_format: str, *options: str) -> tuple[float, float]:
+    """Return the export's duration from its first byte, and its peak memory in MB."""
     out = machine.home / "export"
-    command = [sys.executable, "manage.py", "export_log", "--output", str(out), "--format", form]
+    command = [
+        sys.executable,
+        "manage.py",
+        "export_log",
+        "--output",
+        str(out),
+        "--format",
+        file_format,
+    ]
     out.unlink(missing_ok=True)
     with (machine.home / "export.log").open("wb") as log:
         process = subprocess.Popen(
             [*command, *options], cwd=ROOT, env=os.environ | machine.environment(), stdout=log,
             stderr=log,
         )  # fmt: skip
-        # Django's own start is no part of an export.
+        # Exclude Django's startup time.
         while not out.exists() and process.poll() is None:
             time.sleep(0.01)
-        began = time.perf_counter()
+        started_at = time.perf_counter()
         peak = peak_of(process)
     if process.returncode:
-        raise RuntimeError(f"Nothing was exported:\n{machine.log('export')}")
-    return time.perf_counter() - began, peak
+        raise RuntimeError(f"The export failed:\n{machine.log('export')}")
+    return time.perf_counter() - started_at, peak

@@ -1,4 +1,4 @@
-"""What it costs to ask thirty gates about twenty items."""
+"""The cost of evaluating 30 gates on 20 release items."""
 
 import time
 from collections.abc import Iterator
@@ -19,8 +19,8 @@ _ITEMS: Final = 20
 _GOAL: Final = 20
 
 
-def measure(_setting: Setting) -> Iterator[Row]:
-    """Every gate has a rule of its own and reads the report of every item."""
+def measure(_context: Setting) -> Iterator[Row]:
+    """Give each gate its own expression, which reads the report of every item."""
     world = World.make("many-gates")
     request = world.request(world.release(*(world.version(f"part-{n}") for n in range(_ITEMS))))
     gates = [
@@ -29,10 +29,10 @@ def measure(_setting: Setting) -> Iterator[Row]:
     ]
     policy = Policy.from_document({**POLICY, "gates": gates})
     items = list(request.release.items.select_related("artifact_version__artifact"))
-    spent = []
+    durations = []
     for _ in range(21):
-        began = time.process_time()
+        started_at = time.process_time()
         findings_of(request, policy, items, Authors({}, ()), timezone.now())
-        spent.append((time.process_time() - began) * 1000)
-    what, took = f"{_GATES} gates over {_ITEMS} items: processor time / goal", median(spent)
-    yield Row(what, f"{_GOAL} ms", f"{took:.1f} ms", took / _GOAL, at_most=1)
+        durations.append((time.process_time() - started_at) * 1000)
+    label, duration = f"{_GATES} gates over {_ITEMS} items: CPU time / goal", median(durations)
+    yield Row(label, f"{_GOAL} ms", f"{duration:.1f} ms", duration / _GOAL, at_most=1)

@@ -1,4 +1,4 @@
-"""What it costs the writers that their rows are entries of a log: sixteen at once, while it is sealed."""
+"""The cost of inserting audit events from 16 concurrent writers while the sequencer runs."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -18,8 +18,8 @@ _EVENT = """
 INSERT INTO audit_event (stream, body) VALUES ('artifact-version/' || gen_random_uuid(), :body)
 RETURNING id, uid, stream_seq, recorded_at, leaf_hash;
 """
-# The same columns, indexes and history: an ordinary table of events, and nothing that watches over it. Were
-# it empty, its indexes would fit into the memory, and no page of them would go into the WAL as a whole.
+# The baseline is an ordinary table with the same columns, indexes and rows, but no triggers. If it
+# were empty, its indexes would fit in memory and cause no full-page WAL writes.
 _TABLE = """
 CREATE TABLE bench_row (LIKE audit_event INCLUDING INDEXES INCLUDING IDENTITY);
 INSERT INTO bench_row OVERRIDING SYSTEM VALUE SELECT * FROM audit_event ORDER BY id;
@@ -37,9 +37,9 @@ _FLUSH = "ALTER SYSTEM SET commit_delay = 1000", "ALTER SYSTEM SET commit_siblin
 _USUAL = "ALTER SYSTEM RESET commit_delay", "ALTER SYSTEM RESET commit_siblings"
 
 
-def measure(setting: Setting) -> Iterator[Row]:
-    """Insert events and ordinary rows in turns, on this disk and on one that takes a millisecond longer."""
-    machine = setting.machine
+def measure(context: Setting) -> Iterator[Row]:
+    """Alternate between inserting events and plain rows, with and without a 1 ms commit delay."""
+    machine = context.machine
     with psycopg.connect(machine.postgres.url("gatehouse_owner", DATABASE)) as owner:
         owner.execute(_TABLE)
     with machine.postgres.superuser(DATABASE) as superuser:
@@ -47,30 +47,30 @@ def measure(setting: Setting) -> Iterator[Row]:
 
     def rows() -> Load:
         wait_until_sealed(machine)
-        return pgbench(machine, _ROW, setting.seconds, WRITERS)
+        return pgbench(machine, _ROW, context.seconds, WRITERS)
 
     def events() -> Load:
-        return pgbench(machine, _EVENT, setting.seconds, WRITERS)
+        return pgbench(machine, _EVENT, context.seconds, WRITERS)
 
-    with running(setting, "sequencer"):
-        pair = interleaved(rows, events, setting.rounds)
+    with running(context, "sequencer"):
+        pair = interleaved(rows, events, context.rounds)
         yield _row("", rate(pair.baseline), rate(pair.ours), pair.rate_ratio)
-        with _slower_disk(setting):
-            pair = interleaved(rows, events, setting.rounds)
+        with _slower_disk(context):
+            pair = interleaved(rows, events, context.rounds)
         yield _row(", commits wait 1 ms", rate(pair.baseline), rate(pair.ours), pair.rate_ratio)
 
 
-def _row(how: str, baseline: str, ours: str, ratio: float) -> Row:
-    what = f"event / plain INSERT of the same row, {WRITERS} writers{how}"
-    return Row(what, baseline, ours, ratio, at_least=0.85)
+def _row(suffix: str, baseline: str, ours: str, ratio: float) -> Row:
+    label = f"event / plain INSERT of the same row, {WRITERS} writers{suffix}"
+    return Row(label, baseline, ours, ratio, at_least=0.85)
 
 
 @contextmanager
-def _slower_disk(setting: Setting) -> Iterator[None]:
-    """Let every flush wait for a millisecond, as on most disks; here it may be a cache that answers."""
-    with setting.machine.postgres.superuser() as superuser:
-        for statement in (*_FLUSH, "SELECT pg_reload_conf()"):
-            superuser.execute(statement)
+def _slower_disk(context: Setting) -> Iterator[None]:
+    """Delay every flush by 1 ms to simulate a typical disk. The local disk may only write to a cache."""
+    with context.machine.postgres.superuser() as superuser:
+        for query in (*_FLUSH, "SELECT pg_reload_conf()"):
+            superuser.execute(query)
         yield
-        for statement in (*_USUAL, "SELECT pg_reload_conf()"):
-            superuser.execute(statement)
+        for query in (*_USUAL, "SELECT pg_reload_conf()"):
+            superuser.execute(query)

@@ -1,6 +1,6 @@
-"""Reading a real MLflow registry: against the time that MLflow's own client needs to page through it.
+"""Sync speed from a real MLflow registry, compared with paging through it with MLflow's client.
 
-Needs ``.venv-mlflow`` (`make mlflow`) or MLFLOW_PYTHON; without it there is nothing to measure against.
+Requires ``.venv-mlflow`` (`make mlflow`) or MLFLOW_PYTHON, and is skipped otherwise.
 """
 
 import os
@@ -31,47 +31,47 @@ from tests.support.mlflow_writer import Writer
 
 MODELS = 200
 WORKERS = 4
-"""Of MLflow's server: what it starts unless told otherwise."""
+"""MLflow's default number of server workers."""
 _SOON = 60.0
 _STARTED = 240.0
-"""Seconds: MLflow loads all that it has, in each of its workers."""
+"""MLflow starts slowly, because each worker imports all of it."""
 _SECRET = "measured.webhook"
 
 
-def measure(setting: Setting) -> Iterator[Row]:
-    """Read 10,000 versions (1,000 in a quick run), again and again, and then wait for new ones."""
+def measure(context: Setting) -> Iterator[Row]:
+    """Repeatedly sync 10,000 versions (1,000 in a quick run), then time the import of new ones."""
     python = installed()
     if python is None:
-        print("    skipped: there is no MLflow to measure against; install it:  make mlflow")
+        print("    skipped: MLflow is not installed. Install it with:  make mlflow")
         return
-    count = 10_000 if setting.rounds > 3 else 1_000  # noqa: PLR2004 -- not a quick run
-    server = _serve(setting, python, int(os.environ.get("BENCH_MODEL_VERSIONS", count)))
-    secrets = setting.machine.home / "mlflow-secrets"
+    count = 10_000 if context.rounds > 3 else 1_000  # noqa: PLR2004 -- not a quick run
+    server = _serve(context, python, int(os.environ.get("BENCH_MODEL_VERSIONS", count)))
+    secrets = context.machine.home / "mlflow-secrets"
     secrets.mkdir()
     (secrets / _SECRET).write_text("only-for-measuring")
     settings.MLFLOW_CREDENTIALS_DIR = str(secrets)
     registry = _registry(server)
-    yield from _comparisons(setting, server, registry)
-    yield from _webhooks(setting, server, registry, str(secrets))
+    yield from _comparisons(context, server, registry)
+    yield from _webhooks(context, server, registry, str(secrets))
 
 
-def _comparisons(setting: Setting, server: MlflowServer, registry: Registry) -> Iterator[Row]:
-    _page(server)  # both sides' first call opens connections and loads code
+def _comparisons(context: Setting, server: MlflowServer, registry: Registry) -> Iterator[Row]:
+    _page(server)  # warm up: the first call opens connections and imports code
     first = timed(lambda: _sync(registry), 1)
-    _tell(f"first intake: {first.seconds:.1f} s")
+    _tell(f"first import: {first.seconds:.1f} s")
     paging = interleaved(
         lambda: timed(lambda: _page(server), 1),
         lambda: timed(lambda: _sync(registry, every_answer=True), 1),
-        setting.rounds,
+        context.rounds,
     )
     idle = interleaved(
         lambda: timed(lambda: _page(server), 1),
         lambda: timed(lambda: _sync(registry), 1),
-        setting.rounds,
+        context.rounds,
     )
-    bare = [timed(lambda: _answers_alone(server), 1) for _ in range(setting.rounds)]
+    bare = [timed(lambda: _answers_alone(server), 1) for _ in range(context.rounds)]
     yield Row(
-        "MLflow: its server's answers alone, read and thrown away / MlflowClient's paging",
+        "MLflow: raw HTTP responses, not parsed / MlflowClient's paging",
         _seconds(paging.baseline), _seconds(bare), _median(paging.baseline) / _median(bare),
     )  # fmt: skip
     yield Row(
@@ -79,23 +79,23 @@ def _comparisons(setting: Setting, server: MlflowServer, registry: Registry) -> 
         _seconds(paging.baseline), _seconds(paging.ours), paging.rate_ratio, at_least=1.2,
     )  # fmt: skip
     yield Row(
-        "MLflow: idle comparison / MlflowClient's paging",
+        "MLflow: sync without changes / MlflowClient's paging",
         _seconds(idle.baseline), _seconds(idle.ours), idle.rate_ratio,
     )  # fmt: skip
     yield Row(
-        "MLflow: first intake with runs and events / MlflowClient's paging",
+        "MLflow: first import with runs and events / MlflowClient's paging",
         _seconds(paging.baseline), _seconds([first]), _median(paging.baseline) / first.seconds,
     )  # fmt: skip
     yield Row(
-        "MLflow: idle comparison / first intake: time",
+        "MLflow: sync without changes / first import: time",
         _seconds([first]), _seconds(idle.ours), _median(idle.ours) / first.seconds, at_most=1 / 30,
     )  # fmt: skip
 
 
 def _webhooks(
-    setting: Setting, server: MlflowServer, registry: Registry, secrets: str
+    context: Setting, server: MlflowServer, registry: Registry, secrets: str
 ) -> Iterator[Row]:
-    machine = setting.machine
+    machine = context.machine
     port = machine.serve("hooked", MLFLOW_CREDENTIALS_DIR=secrets)
     environment = machine.environment(MLFLOW_CREDENTIALS_DIR=secrets)
     machine.spawn("models-worker", machine.command("worker", port), **environment)
@@ -110,14 +110,14 @@ def _webhooks(
         secret="only-for-measuring",
         events=[{"entity": "MODEL_VERSION", "action": "CREATED"}],
     )
-    time.sleep(1.5)  # MLflow remembers its webhooks for a second
-    count = 20 if setting.rounds > 3 else 5  # noqa: PLR2004 -- not a quick run
+    time.sleep(1.5)  # MLflow caches its webhooks for one second
+    count = 20 if context.rounds > 3 else 5  # noqa: PLR2004 -- not a quick run
     try:
         for _ in range(6):  # each process of the worker loads MLflow's client once
             _visible_after(writer)
     except TimeoutError as error:
-        said = "\n".join(machine.log(name) for name in ("hooked", "models-worker", "mlflow"))
-        raise TimeoutError(f"No version became visible by a webhook:\n{said}") from error
+        logs = "\n".join(machine.log(name) for name in ("hooked", "models-worker", "mlflow"))
+        raise TimeoutError(f"No version was imported after its webhook:\n{logs}") from error
     waits = Load(latencies=[_visible_after(writer) for _ in range(count)])
     figures = f"p50 {waits.percentile(50) * 1000:.0f} ms, p95 {waits.percentile(95) * 1000:.0f} ms"
     yield Row(
@@ -126,15 +126,15 @@ def _webhooks(
     )  # fmt: skip
 
 
-def _tell(sentence: str) -> None:
-    print(f"    {sentence}", flush=True)
+def _tell(message: str) -> None:
+    print(f"    {message}", flush=True)
 
 
 def _visible_after(writer: Writer) -> float:
-    began = time.perf_counter()
+    started_at = time.perf_counter()
     number = writer.version("model-000")  # type: ignore[no-untyped-call]  # untyped outside
     _until(lambda: ModelVersion.objects.filter(model__name="model-000", number=number).exists())
-    return time.perf_counter() - began
+    return time.perf_counter() - started_at
 
 
 def _sync(registry: Registry, *, every_answer: bool = False) -> None:
@@ -144,7 +144,7 @@ def _sync(registry: Registry, *, every_answer: bool = False) -> None:
 
 
 def _page(server: MlflowServer) -> None:
-    """What a program does that wants to see all versions, aliases and tags included."""
+    """Page through all models and versions with MLflow's client, including aliases and tags."""
     client, token = MlflowClient(server.url), None
     while True:
         models = client.search_registered_models(max_results=1000, page_token=token)
@@ -161,8 +161,8 @@ def _page(server: MlflowServer) -> None:
 
 
 def _answers_alone(server: MlflowServer) -> None:
-    """Ask for the same pages as the client and look at nothing: what MLflow itself needs."""
-    asked: tuple[dict[str, object], ...] = (
+    """Fetch the same pages without parsing them, to measure the MLflow server alone."""
+    searches: tuple[dict[str, object], ...] = (
         {"call": "registered-models/search", "max_results": 1000},
         {
             "call": "model-versions/search",
@@ -172,12 +172,12 @@ def _answers_alone(server: MlflowServer) -> None:
     )
     address = f"{server.url}/api/2.0/mlflow"
     with httpx.Client(base_url=address, timeout=180, trust_env=False) as http:
-        for each in asked:
-            call = str(each.pop("call"))
+        for params in searches:
+            call = str(params.pop("call"))
             token: str | None = ""
             while token is not None:
-                answer = http.get(call, params={**each, "page_token": token})
-                raw = answer.raise_for_status().content
+                response = http.get(call, params={**params, "page_token": token})
+                raw = response.raise_for_status().content
                 match = re.search(rb'"next_page_token": "([^"]+)"', raw[-200:])
                 token = match[1].decode() if match else None
 
@@ -185,7 +185,7 @@ def _answers_alone(server: MlflowServer) -> None:
 def _registry(server: MlflowServer) -> Registry:
     project = Project.objects.order_by("pk").first()
     assert project is not None
-    # Secrets carry the project's name.
+    # Secret names must start with the project's slug.
     home = Path(settings.MLFLOW_CREDENTIALS_DIR)
     name = f"{project.slug}.webhook"
     (home / name).write_text((home / _SECRET).read_text())
@@ -193,10 +193,10 @@ def _registry(server: MlflowServer) -> Registry:
     return create_registry(project, f"bench-{uuid.uuid4().hex[:8]}", spec, by=the_portal())
 
 
-def _serve(setting: Setting, python: Path, count: int) -> MlflowServer:
-    home = setting.machine.home / "mlflow"
+def _serve(context: Setting, python: Path, count: int) -> MlflowServer:
+    home = context.machine.home / "mlflow"
     server = MlflowServer(python, home, free_port(), new_webhook_key(), workers=WORKERS)
-    setting.machine.spawn("mlflow", server.command(), **server.environment())
+    context.machine.spawn("mlflow", server.command(), **server.environment())
     _until(server.is_ready, _STARTED)
     httpx.get(f"{server.url}/api/2.0/mlflow/experiments/search?max_results=1", timeout=60)
     _fill(home / "mlflow.db", count)
@@ -204,7 +204,7 @@ def _serve(setting: Setting, python: Path, count: int) -> MlflowServer:
 
 
 def _fill(store: Path, count: int) -> None:
-    """Write the versions past MLflow: through its interface they would take minutes."""
+    """Insert versions directly into MLflow's database, because its API would take minutes."""
     per_model, now = max(1, count // MODELS), int(time.time() * 1000)
     runs = [uuid.uuid4().hex for _ in range(MODELS * per_model)]
     keys = [(f"model-{m:03d}", v) for m in range(MODELS) for v in range(1, per_model + 1)]
@@ -244,11 +244,11 @@ def _fill(store: Path, count: int) -> None:
         )
 
 
-def _until(there: Callable[[], bool], seconds: float = _SOON) -> None:
+def _until(condition: Callable[[], bool], seconds: float = _SOON) -> None:
     deadline = time.monotonic() + seconds
-    while not there():
+    while not condition():
         if time.monotonic() > deadline:
-            raise TimeoutError("It did not come to its end.")
+            raise TimeoutError("Timed out waiting for the condition.")
         time.sleep(0.01)
 
 

@@ -1,4 +1,4 @@
-"""What it costs to show only what somebody may see."""
+"""The cost of filtering a list by the user's project memberships."""
 
 from collections.abc import Iterator
 
@@ -16,7 +16,7 @@ _SIZE = 50
 
 
 def _page(username: str) -> Measure:
-    """Return what measures the page of the newest 50 that somebody may see, without HTTP round it."""
+    """Return a function that times the query for a user's newest 50 rows, without HTTP."""
     user = User.objects.get(username=username)
 
     def page() -> None:
@@ -26,20 +26,20 @@ def _page(username: str) -> Measure:
     return lambda: timed(page, _CALLS)
 
 
-def measure(setting: Setting) -> Iterator[Row]:
-    """Compare somebody with 200 memberships and somebody who sees everything."""
-    pair = interleaved(_page("admin"), _page("bench-ci"), setting.rounds)
+def measure(context: Setting) -> Iterator[Row]:
+    """Compare a user who has 200 memberships with an administrator who sees everything."""
+    pair = interleaved(_page("admin"), _page("bench-ci"), context.rounds)
     yield Row(
         "page of 50 by 200 memberships / unfiltered", latency(pair.baseline, 50),
         latency(pair.ours, 50), pair.latency_ratio(50), at_most=1.5,
     )  # fmt: skip
-    page = Request("/api/v1/change-requests/", headers=setting.token("bench-ci"))
-    grown = interleaved(
-        setting.one_at_a_time(setting.small, page),
-        setting.one_at_a_time(setting.ours, page),
-        setting.rounds,
+    page = Request("/api/v1/change-requests/", headers=context.token("bench-ci"))
+    scaling = interleaved(
+        context.one_at_a_time(context.small, page),
+        context.one_at_a_time(context.ours, page),
+        context.rounds,
     )
     yield Row(
-        "  the same over HTTP at ten times the rows", latency(grown.baseline, 50),
-        latency(grown.ours, 50), grown.latency_ratio(50), at_most=1.2,
+        "  the same over HTTP at ten times the rows", latency(scaling.baseline, 50),
+        latency(scaling.ours, 50), scaling.latency_ratio(50), at_most=1.2,
     )  # fmt: skip

@@ -1,4 +1,4 @@
-"""What it costs to read a report, against the plain parse of the same file, and how that grows."""
+"""Report parsing time, memory and scaling, compared with a plain parse of the same file."""
 
 import gc
 import io
@@ -31,7 +31,7 @@ def _lcov(count: int) -> bytes:
         f"SF:src/f{n}.c\n" + "".join(f"DA:{m},{m % 2}\n" for m in range(100))
         for n in range(count // 100)
     )
-    return "".join(f"{each}end_of_record\n" for each in files).encode()
+    return "".join(f"{file}end_of_record\n" for file in files).encode()
 
 
 def _cobertura(count: int) -> bytes:
@@ -44,7 +44,7 @@ def _cobertura(count: int) -> bytes:
 
 
 def _trivy(count: int) -> bytes:
-    found = [
+    vulnerabilities = [
         {
             "VulnerabilityID": f"CVE-2026-{n}",
             "PkgName": f"package{n % 900}",
@@ -55,7 +55,7 @@ def _trivy(count: int) -> bytes:
         }
         for n in range(count)
     ]
-    results = [{"Class": "os-pkgs", "Vulnerabilities": found}]
+    results = [{"Class": "os-pkgs", "Vulnerabilities": vulnerabilities}]
     return json.dumps({"SchemaVersion": 2, "Results": results}).encode()
 
 
@@ -74,9 +74,9 @@ def _sbom(count: int) -> bytes:
 
 
 def _plain_lcov(raw: bytes) -> list[list[int]]:
-    """Split the lines and convert the numbers: there is no parser to compare with."""
+    """Split lines and convert numbers, because there is no standard parser to compare with."""
     lines = raw.decode().splitlines()
-    return [[int(each) for each in line[3:].split(",")] for line in lines if line[:3] == "DA:"]
+    return [[int(value) for value in line[3:].split(",")] for line in lines if line[:3] == "DA:"]
 
 
 _FILES: Final[
@@ -90,23 +90,23 @@ _FILES: Final[
 )
 
 
-def measure(_setting: Setting | None) -> Iterator[Row]:
-    """Ask every reader, which needs no database."""
-    for name, kind, make, plain, many in _FILES:
-        small, large = make(_FEW), make(many)
+def measure(_context: Setting | None) -> Iterator[Row]:
+    """Measure each report parser. No database is needed."""
+    for name, kind, make, plain, count in _FILES:
+        small, large = make(_FEW), make(count)
         read = _reader(kind)
         base, ours = _best(plain, large), _best(read, large)
         yield Row(
-            f"read {name}, {many:,} entries / plain parse",
+            f"read {name}, {count:,} entries / plain parse",
             _ms(base),
             _ms(ours),
             ours / base,
             at_most=3,
         )
-        grown = ours / _best(read, small) / (many / _FEW)
-        yield Row("  time for each entry, against 10,000", "", "", grown, at_most=1.5)
+        scaling = ours / _best(read, small) / (count / _FEW)
+        yield Row("  time per entry / that at 10,000 entries", "", "", scaling, at_most=1.5)
         before, after = _peak(plain, large), _peak(read, large)
-        yield Row("  memory at its peak / plain parse", _mib(before), _mib(after), after / before)
+        yield Row("  peak memory / plain parse", _mib(before), _mib(after), after / before)
 
 
 def _reader(kind: str) -> Callable[[bytes], object]:
@@ -118,9 +118,9 @@ def _best(call: Callable[[bytes], object], raw: bytes) -> float:
     times = []
     for _ in range(_ROUNDS):
         gc.collect()
-        began = time.process_time()
+        started_at = time.process_time()
         call(raw)
-        times.append(time.process_time() - began)
+        times.append(time.process_time() - started_at)
     return min(times)
 
 
@@ -137,5 +137,5 @@ def _ms(seconds: float) -> str:
     return f"{seconds * 1000:.0f} ms"
 
 
-def _mib(octets: int) -> str:
-    return f"{octets / 1024 / 1024:.0f} MiB"
+def _mib(size: int) -> str:
+    return f"{size / 1024 / 1024:.0f} MiB"

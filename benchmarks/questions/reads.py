@@ -1,4 +1,4 @@
-"""What it costs to read a change request, or a list of fifty."""
+"""The cost of reading one change request, or a list of 50, through the API."""
 
 from collections.abc import Iterator
 
@@ -11,14 +11,14 @@ from benchmarks.setting import Setting
 _PROJECT = "service-7"
 
 
-def measure(setting: Setting) -> Iterator[Row]:
-    """One with its gates, rules and approvals against a flat row; fifty against fifty flat rows."""
-    token = setting.token("bench-ci")
+def measure(context: Setting) -> Iterator[Row]:
+    """Compare full change requests, with gates, rules and approvals, against DRF's flat rows."""
+    token = context.token("bench-ci")
     path = f"/api/v1/change-requests/{DEPLOYED[0]}/"
     read = interleaved(
-        setting.polling(setting.baseline, Request(path, headers=setting.baseline_token)),
-        setting.polling(setting.ours, Request(path, headers=token)),
-        setting.rounds,
+        context.polling(context.baseline, Request(path, headers=context.baseline_token)),
+        context.polling(context.ours, Request(path, headers=token)),
+        context.rounds,
     )
     yield Row(
         "change request read / DRF retrieve", rate(read.baseline), rate(read.ours),
@@ -28,24 +28,24 @@ def measure(setting: Setting) -> Iterator[Row]:
     number = FIRST - 1 + int(_PROJECT.removeprefix("service-"))
     plain = Request(
         f"/api/v1/change-requests/?project_id={number}&state=deployed",
-        headers=setting.baseline_token,
+        headers=context.baseline_token,
     )
-    listed = interleaved(
-        setting.polling(setting.baseline, plain),
-        setting.polling(setting.ours, ours),
-        setting.rounds,
+    listing = interleaved(
+        context.polling(context.baseline, plain),
+        context.polling(context.ours, ours),
+        context.rounds,
     )
     yield Row(
-        "list of 50, filtered / DRF list", rate(listed.baseline), rate(listed.ours),
-        listed.rate_ratio, at_least=5,
+        "list of 50, filtered / DRF list", rate(listing.baseline), rate(listing.ours),
+        listing.rate_ratio, at_least=5,
     )  # fmt: skip
     everything = Request("/api/v1/change-requests/?state=deployed", headers=token)
-    grown = interleaved(
-        setting.one_at_a_time(setting.small, everything),
-        setting.one_at_a_time(setting.ours, everything),
-        setting.rounds,
+    scaling = interleaved(
+        context.one_at_a_time(context.small, everything),
+        context.one_at_a_time(context.ours, everything),
+        context.rounds,
     )
     yield Row(
-        "list of 50: p50 at ten times the rows", latency(grown.baseline, 50),
-        latency(grown.ours, 50), grown.latency_ratio(50), at_most=1.2,
+        "list of 50: p50 at ten times the rows", latency(scaling.baseline, 50),
+        latency(scaling.ours, 50), scaling.latency_ratio(50), at_most=1.2,
     )  # fmt: skip

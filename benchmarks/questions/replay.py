@@ -1,4 +1,4 @@
-"""How fast a draft of a policy is tried on the requests that there were."""
+"""How fast a draft policy is replayed against past change requests."""
 
 from collections.abc import Iterator
 from datetime import timedelta
@@ -24,18 +24,18 @@ _DRAFT = {
 }
 
 
-def measure(setting: Setting) -> Iterator[Row]:
-    """Replay the environment with the most requests, all of its years."""
-    busiest = Environment.objects.annotate(asked=Count("change_requests")).order_by("-asked")
+def measure(context: Setting) -> Iterator[Row]:
+    """Replay the full history of the environment with the most requests."""
+    busiest = Environment.objects.annotate(total=Count("change_requests")).order_by("-total")
     environment = busiest.select_related("project")[0]
     since, policy = timezone.now() - timedelta(days=3650), Policy.from_document(_DRAFT)
     rates = []
-    for _ in range(setting.rounds):
-        began = perf_counter()
-        found = replay(policy, environment, since=since)
-        rates.append(found.total / (perf_counter() - began))
+    for _ in range(context.rounds):
+        started_at = perf_counter()
+        result = replay(policy, environment, since=since)
+        rates.append(result.total / (perf_counter() - started_at))
     best = max(rates)
     yield Row(
-        "requests judged again by a draft, in a second", f"{_GOAL}/s", f"{best:,.0f}/s",
+        "requests replayed against a draft policy, per second", f"{_GOAL}/s", f"{best:,.0f}/s",
         best / _GOAL, at_least=1,
     )  # fmt: skip

@@ -24,10 +24,10 @@ from tests.deployments.many_environments import add_cluster_environments
 _GOAL_SECONDS = 2.0
 
 
-def measure(setting: Setting) -> Iterator[Row]:
-    """Roll environments back one at a time: first with idle workers, then beside the slow rollouts."""
-    rollouts, samples = (50, 10) if setting.rounds > 3 else (10, 2)  # noqa: PLR2004 -- not a quick run
-    machine = setting.machine
+def measure(context: Setting) -> Iterator[Row]:
+    """Roll back environments one at a time, first with idle workers and then during slow rollouts."""
+    rollouts, samples = (50, 10) if context.rounds > 3 else (10, 2)  # noqa: PLR2004 -- not a quick run
+    machine = context.machine
     ground, api = on_a_new_cluster(machine, "slow-rollouts")
     slow = add_cluster_environments(ground, api, rollouts, "slow")
     healthy = add_cluster_environments(ground, api, 2 * samples, "healthy")
@@ -48,7 +48,7 @@ def measure(setting: Setting) -> Iterator[Row]:
     busy = Load(latencies=[_rollback_latency(environment) for environment in healthy[samples:]])
     assert in_progress.count() == rollouts, "the slow rollouts ended during the measurement"
     yield Row(
-        f"rollback request → first apply, idle and beside {rollouts} rollouts: slowest in seconds",
+        f"rollback request → first apply, idle and during {rollouts} rollouts: slowest in seconds",
         _describe(idle), _describe(busy), max(busy.latencies), at_most=_GOAL_SECONDS,
     )  # fmt: skip
 

@@ -1,4 +1,4 @@
-"""How fast recorded events get their place in the log, and how long one waits for its signature."""
+"""Sequencer throughput, and the latency from recording an event to signing it."""
 
 import threading
 import time
@@ -13,9 +13,9 @@ from benchmarks.report import Row
 from benchmarks.setting import Setting
 
 _ENOUGH = 15_000.0
-"""Entries a second."""
+"""The throughput goal, in entries per second."""
 _SEALED_WITHIN, _AT_WORST_WITHIN = 1.0, 3.0
-"""Seconds, for 95 and for 99 of 100 events."""
+"""The p95 and p99 latency goals."""
 _WRITERS, _PAUSE = 4, 0.02
 _BODY = (
     '{"actor":{"id":"usr_0123456789abcdef0123","kind":"service"},"data":{"text":"'
@@ -40,27 +40,27 @@ WHERE e.type = 'bench.sealed' AND e.recorded_at > %s ORDER BY lag
 """
 
 
-def measure(setting: Setting) -> Iterator[Row]:
-    """Drain a backlog, then write while sequencer and signer run as in `make run`."""
-    postgres = setting.machine.postgres
+def measure(context: Setting) -> Iterator[Row]:
+    """Drain a backlog, then write events while the sequencer and signer run as in `make run`."""
+    postgres = context.machine.postgres
     with psycopg.connect(postgres.url("gatehouse_owner", DATABASE), autocommit=True) as owner:
-        count = _backlog(owner, 100 * setting.rounds)
+        count = _backlog(owner, 100 * context.rounds)
         plain = count / _seconds(lambda: _copy(owner))
-    with sequencing(setting.machine) as connection:
+    with sequencing(context.machine) as connection:
         ours = count / _seconds(lambda: _drain(connection))
     yield Row(
-        "events put into the tree / plain INSERT of as much", f"{plain:,.0f}/s", f"{ours:,.0f}/s",
+        "events sequenced / plain INSERT of as many rows", f"{plain:,.0f}/s", f"{ours:,.0f}/s",
         ours / plain,
     )  # fmt: skip
     yield Row(
-        "events put into the tree / goal", f"{_ENOUGH:,.0f}/s", f"{ours:,.0f}/s", ours / _ENOUGH,
+        "events sequenced / goal", f"{_ENOUGH:,.0f}/s", f"{ours:,.0f}/s", ours / _ENOUGH,
         at_least=1,
     )  # fmt: skip
-    lags = _seal_lags(setting)
+    lags = _seal_lags(context)
     for percent, goal in ((95, _SEALED_WITHIN), (99, _AT_WORST_WITHIN)):
         lag = lags[len(lags) * percent // 100]
         yield Row(
-            f"from recorded to sealed, p{percent} / goal", f"{goal:.1f} s", f"{lag:.2f} s",
+            f"recorded → signed, p{percent} / goal", f"{goal:.1f} s", f"{lag:.2f} s",
             lag / goal, at_most=1,
         )  # fmt: skip
 
@@ -73,20 +73,20 @@ def _backlog(owner: Connection, rounds: int) -> int:
 
 
 def _seconds(work: Callable[[], None]) -> float:
-    began = time.perf_counter()
+    started_at = time.perf_counter()
     work()
-    return time.perf_counter() - began
+    return time.perf_counter() - started_at
 
 
 def _copy(owner: Connection) -> None:
-    """Put as much into a table with the same indexes, by batches that are as large and as durable."""
+    """Insert as many rows into a table with the same indexes, batch size and durability."""
     owner.execute(
         "CREATE TABLE bench_plain (idx bigint, event_id bigint PRIMARY KEY, leaf_hash bytea)"
     )
     owner.execute("CREATE INDEX ON bench_plain (idx)")
     last = 0
-    while found := owner.execute(_PLAIN, [last, LARGEST_BATCH]).fetchall():
-        last = max(event_id for (event_id,) in found)
+    while rows := owner.execute(_PLAIN, [last, LARGEST_BATCH]).fetchall():
+        last = max(event_id for (event_id,) in rows)
     owner.execute("DROP TABLE bench_plain")
 
 
@@ -95,16 +95,16 @@ def _drain(connection: Connection) -> None:
         continue
 
 
-def _seal_lags(setting: Setting) -> list[float]:
-    """Return the seconds from each event's record to the first signature over it, the shortest first."""
-    machine = setting.machine
+def _seal_lags(context: Setting) -> list[float]:
+    """Return the seconds from recording each event to its first signed checkpoint, in ascending order."""
+    machine = context.machine
     url = machine.postgres.url("gatehouse_owner", DATABASE)
-    with running(setting, "sequencer", "signer"), psycopg.connect(url, autocommit=True) as owner:
+    with running(context, "sequencer", "signer"), psycopg.connect(url, autocommit=True) as owner:
         wait_until_signed(machine)
-        began = owner.execute("SELECT clock_timestamp()").fetchone()
-        _write(machine.postgres.url("gatehouse_app", DATABASE), 10 * setting.seconds)
+        started_at = owner.execute("SELECT clock_timestamp()").fetchone()
+        _write(machine.postgres.url("gatehouse_app", DATABASE), 10 * context.seconds)
         time.sleep(_AT_WORST_WITHIN)
-        rows = owner.execute(_LAGS, began).fetchall()
+        rows = owner.execute(_LAGS, started_at).fetchall()
     return [float("inf") if lag is None else lag for (lag,) in rows]
 
 
@@ -112,7 +112,7 @@ def _write(url: str, seconds: float) -> None:
     """Record events from several connections, each in its own transaction."""
     deadline = time.monotonic() + seconds
 
-    def one(stream: str) -> None:
+    def write_events(stream: str) -> None:
         with psycopg.connect(url, autocommit=True) as connection:
             while time.monotonic() < deadline:
                 connection.execute(
@@ -120,7 +120,7 @@ def _write(url: str, seconds: float) -> None:
                 )
                 time.sleep(_PAUSE)
 
-    writers = [threading.Thread(target=one, args=[f"sealed/{n}"]) for n in range(_WRITERS)]
+    writers = [threading.Thread(target=write_events, args=[f"sealed/{n}"]) for n in range(_WRITERS)]
     for writer in writers:
         writer.start()
     for writer in writers:

@@ -1,4 +1,4 @@
-"""Which WSGI server: gunicorn's threads against granian, where that is installed."""
+"""Compare WSGI servers: gunicorn with threads against granian, if it is installed."""
 
 import importlib.util
 import sys
@@ -13,36 +13,38 @@ from benchmarks.setting import Setting
 from devkit.launcher.ports import free_port
 
 
-def measure(setting: Setting) -> Iterator[Row]:
-    """Compare the bare view and the verdict; nothing where granian is not installed."""
+def measure(context: Setting) -> Iterator[Row]:
+    """Compare a bare view, the verdict and a list. Yield nothing if granian is not installed."""
     if importlib.util.find_spec("granian") is None:
         return
     baseline = {"DJANGO_SETTINGS_MODULE": "benchmarks.baseline.settings"}
-    plain = _granian(setting, "granian-plain", "benchmarks.baseline.wsgi:application", **baseline)
-    ours = _granian(setting, "granian-ours", "portal.wsgi:application")
-    verdict = Request(verdict_path(), headers=setting.token("bench-ci"))
-    listed = Request("/api/v1/change-requests/?state=deployed", headers=verdict.headers)
-    for what, request, theirs, mine in (
-        ("bare view", Request("/bare/"), plain, setting.baseline),
-        ("verdict poll", verdict, ours, setting.ours),
-        ("list of 50", listed, ours, setting.ours),
+    plain = _granian(context, "granian-plain", "benchmarks.baseline.wsgi:application", **baseline)
+    ours = _granian(context, "granian-ours", "portal.wsgi:application")
+    verdict = Request(verdict_path(), headers=context.token("bench-ci"))
+    listing = Request("/api/v1/change-requests/?state=deployed", headers=verdict.headers)
+    for label, request, granian_port, gunicorn_port in (
+        ("bare view", Request("/bare/"), plain, context.baseline),
+        ("verdict poll", verdict, ours, context.ours),
+        ("list of 50", listing, ours, context.ours),
     ):
         pair = interleaved(
-            setting.polling(theirs, request), setting.polling(mine, request), setting.rounds
+            context.polling(granian_port, request),
+            context.polling(gunicorn_port, request),
+            context.rounds,
         )
         yield Row(
-            f"{what}: gunicorn's threads / granian",
+            f"{label}: gunicorn's threads / granian",
             rate(pair.baseline),
             rate(pair.ours),
             pair.rate_ratio,
         )
 
 
-def _granian(setting: Setting, name: str, application: str, **more: str) -> int:
+def _granian(context: Setting, name: str, application: str, **overrides: str) -> int:
     port = free_port()
     command = [sys.executable, "-m", "granian", "--interface", "wsgi", "--host", "127.0.0.1"]
     command += ["--port", str(port), "--workers", "2", "--blocking-threads", "4"]
     command += ["--no-ws", "--log-level", "warning", application]
-    setting.machine.spawn(name, command, **setting.machine.environment(**more))
-    wait_for(port, setting.machine.home / f"{name}.log")
+    context.machine.spawn(name, command, **context.machine.environment(**overrides))
+    wait_for(port, context.machine.home / f"{name}.log")
     return port

@@ -1,4 +1,4 @@
-"""From a change by hand to its finding among a thousand workloads; and what the watcher holds and writes."""
+"""Drift detection latency with 1,000 workloads, and the watcher's memory use and idle writes."""
 
 import sys
 import time
@@ -20,38 +20,38 @@ from tests.deployments.ground import Api, Ground, run
 _GOAL = 2.0
 _MEMORY = 250.0
 _PODS = 5
-"""Of each workload."""
+"""Pods per workload."""
 _QUIET = 20.0
-"""Seconds in which nothing changes."""
+"""Duration of the idle period."""
 _IMAGE = "registry.example.com/other@sha256:"
 
 
-def measure(setting: Setting) -> Iterator[Row]:
-    """Change one workload by hand again and again, and wait for the finding each time."""
-    workloads = 1000 if setting.rounds > 3 else 100  # noqa: PLR2004 -- not a quick run
-    ground, api = _ground(setting.machine)
-    watcher = setting.machine.spawn(
-        "watcher", [sys.executable, "manage.py", "watcher"], **setting.machine.environment()
+def measure(context: Setting) -> Iterator[Row]:
+    """Repeatedly change one workload outside Gatehouse and wait for each drift finding."""
+    workloads = 1000 if context.rounds > 3 else 100  # noqa: PLR2004 -- not a quick run
+    ground, api = _ground(context.machine)
+    watcher = context.machine.spawn(
+        "watcher", [sys.executable, "manage.py", "watcher"], **context.machine.environment()
     )
     until(Snapshot.objects.exists)
     idle = memory_of(watcher.pid)
     with ThreadPoolExecutor(4) as threads:
-        list(threads.map(lambda each: _other(api, each), range(workloads)))
+        list(threads.map(lambda number: _other(api, number), range(workloads)))
     until(lambda: len(_images()) >= workloads)
-    more = memory_of(watcher.pid) - idle
-    waits = Load(latencies=[_found_after(api, each) for each in range(20)])
+    extra_memory = memory_of(watcher.pid) - idle
+    waits = Load(latencies=[_found_after(api, number) for number in range(20)])
     until(lambda: not _is_writing())
     figures = f"p50 {waits.percentile(50) * 1000:.0f} ms, p95 {waits.percentile(95) * 1000:.0f} ms"
     yield Row(
-        f"change by hand → finding, {workloads:,} workloads: p95 in seconds", f"{_GOAL:g} s", figures,
+        f"drift → finding, {workloads:,} workloads: p95 in seconds", f"{_GOAL:g} s", figures,
         waits.percentile(95), at_most=_GOAL,
     )  # fmt: skip
     yield Row(
-        f"memory of the watcher over idle, {workloads * _PODS:,} pods: MB", f"{_MEMORY:g} MB",
-        f"{more:.0f} MB", more, at_most=_MEMORY,
+        f"watcher memory above idle, {workloads * _PODS:,} pods: MB", f"{_MEMORY:g} MB",
+        f"{extra_memory:.0f} MB", extra_memory, at_most=_MEMORY,
     )  # fmt: skip
-    # What is wrong by now is found when it has been so for as long as its kind is patient.
-    time.sleep(max(each.patience for each in known_kinds().values()).total_seconds() + 5)
+    # Wait out the longest grace period, so that all pending findings are recorded.
+    time.sleep(max(kind.patience for kind in known_kinds().values()).total_seconds() + 5)
     before = _written()
     time.sleep(_QUIET)
     written = _written() - before
@@ -64,9 +64,9 @@ def measure(setting: Setting) -> Iterator[Row]:
 
 def _ground(machine: Machine) -> tuple[Ground, Api]:
     ground, api = on_a_new_cluster(machine, "watched")
-    done = run(ground.request(ground.version()))  # type: ignore[no-untyped-call]  # tests have no types
-    assert done is not None, "nothing was carried out"
-    assert done.state == "succeeded", done.reason
+    deployment = run(ground.request(ground.version()))  # type: ignore[no-untyped-call]  # tests have no types
+    assert deployment is not None, "the request was not deployed"
+    assert deployment.state == "succeeded", deployment.reason
     return ground, api
 
 
@@ -80,13 +80,13 @@ def _images() -> list[object]:
 
 
 def _found_after(api: Api, number: int) -> float:
-    """Return the seconds until the finding about this very change is there."""
+    """Change the workload's image and return the seconds until its finding appears."""
     image = f"{_IMAGE}{'f' * 60}{number:04x}"
-    began = time.monotonic()
+    started_at = time.monotonic()
     api.by_kubectl("api", image, manager="kubectl-set")  # type: ignore[no-untyped-call]  # as above
-    found = Finding.objects.open().filter(kind="changed_by_hand", facts__image=image)
-    until(found.exists)
-    return time.monotonic() - began
+    findings = Finding.objects.open().filter(kind="changed_by_hand", facts__image=image)
+    until(findings.exists)
+    return time.monotonic() - started_at
 
 
 def _written() -> int:

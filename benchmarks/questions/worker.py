@@ -1,4 +1,4 @@
-"""How many audited database tasks a worker carries."""
+"""Worker throughput for tasks that write an audited change."""
 
 import itertools
 import sys
@@ -19,38 +19,38 @@ _NAME = "benchmarks.audited"
 _SOON = 120.0
 
 
-def measure(setting: Setting) -> Iterator[Row]:
-    """Two workers, each with four processes and a queue of its own, busy in turns."""
-    count = 400 if setting.rounds > 3 else 100  # noqa: PLR2004 -- not a quick run
-    sides = [_worker(setting, name, count) for name in ("plain", "ours")]
-    pair = interleaved(sides[0], sides[1], setting.rounds)
+def measure(context: Setting) -> Iterator[Row]:
+    """Alternate between two workers, each with four processes and its own queue."""
+    count = 400 if context.rounds > 3 else 100  # noqa: PLR2004 -- not a quick run
+    variants = [_worker(context, name, count) for name in ("plain", "ours")]
+    pair = interleaved(variants[0], variants[1], context.rounds)
     yield Row(
-        "audited tasks / Celery's own settings", rate(pair.baseline), rate(pair.ours),
+        "audited tasks / Celery's default settings", rate(pair.baseline), rate(pair.ours),
         pair.rate_ratio, at_least=3,
     )  # fmt: skip
 
 
-def _worker(setting: Setting, name: str, count: int) -> Measure:
-    """Start a worker and return what measures how fast it works off its queue."""
+def _worker(context: Setting, name: str, count: int) -> Measure:
+    """Start a worker and return a function that measures how fast it drains its queue."""
     queue = f"bench_{name}"
     command = [sys.executable, "-m", "celery", "--app", f"benchmarks.workers.{name}", "worker"]
     command += ["--queues", queue, "--concurrency", CONCURRENCY, "--hostname", f"{name}@%h"]
     command += ["--loglevel", "WARNING", "--without-gossip", "--without-mingle"]
-    setting.machine.spawn(queue, command, **setting.machine.environment())
-    client = Celery("bench", broker=setting.machine.environment()["REDIS_URL"])
+    context.machine.spawn(queue, command, **context.machine.environment())
+    client = Celery("bench", broker=context.machine.environment()["REDIS_URL"])
     numbers = itertools.count()
 
-    def work_off() -> Load:
+    def drain() -> Load:
         before = Event.objects.aggregate(last=Max("pk"))["last"] or 0
         for _ in range(count):
             client.send_task(_NAME, args=[next(numbers)], queue=queue)
         deadline = time.monotonic() + _SOON
-        done = Event.objects.filter(pk__gt=before, type="catalog.project_changed")
-        while done.count() < count:
+        events = Event.objects.filter(pk__gt=before, type="catalog.project_changed")
+        while events.count() < count:
             if time.monotonic() > deadline:
-                raise TimeoutError(f"{queue} is not done:\n{setting.machine.log(queue)}")
+                raise TimeoutError(f"Timed out waiting for {queue}:\n{context.machine.log(queue)}")
             time.sleep(0.1)
-        times = done.aggregate(first=Min("recorded_at"), last=Max("recorded_at"))
+        times = events.aggregate(first=Min("recorded_at"), last=Max("recorded_at"))
         return Load((times["last"] - times["first"]).total_seconds(), [0.0] * count)
 
-    return work_off
+    return drain

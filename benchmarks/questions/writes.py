@@ -1,4 +1,4 @@
-"""What an audited write costs, from HTTP down to the same inserts in SQL."""
+"""The cost of an audited write over HTTP, compared with DRF and with the same inserts in SQL."""
 
 import itertools
 import json
@@ -20,13 +20,15 @@ _SOURCE = {
 }
 
 
-def _builds(wrapped: Callable[[dict[str, object]], Request]) -> Callable[[int], Iterator[bytes]]:
-    """Return what makes each client register versions of an artifact of its own."""
+def _builds(
+    build_request: Callable[[dict[str, object]], Request],
+) -> Callable[[int], Iterator[bytes]]:
+    """Return a request source in which each client registers versions of its own artifact."""
     run = secrets.token_hex(4)
 
     def requests(client: int) -> Iterator[bytes]:
         for number in itertools.count():
-            yield wrapped(
+            yield build_request(
                 {
                     "artifact": f"part-{client}",
                     "kind": "image",
@@ -39,32 +41,32 @@ def _builds(wrapped: Callable[[dict[str, object]], Request]) -> Callable[[int], 
     return requests
 
 
-def measure(setting: Setting) -> Iterator[Row]:
-    """POST by eight clients: ours with validation, roles, scope and event."""
+def measure(context: Setting) -> Iterator[Row]:
+    """POST from eight clients. Gatehouse also validates, checks roles and scope, and records an event."""
 
     def ours(fields: dict[str, object]) -> Request:
         body = json.dumps({**fields, "source": _SOURCE}).encode()
         path = "/api/v1/projects/service-1/artifact-versions/"
-        return Request(path, "POST", setting.token("bench-ci"), body)
+        return Request(path, "POST", context.token("bench-ci"), body)
 
     def plain(fields: dict[str, object]) -> Request:
         body = json.dumps({**fields, **_SOURCE}).encode()
-        return Request("/api/v1/builds/", "POST", setting.baseline_token, body)
+        return Request("/api/v1/builds/", "POST", context.baseline_token, body)
 
-    def posting(port: int, wrapped: Callable[[dict[str, object]], Request]) -> Measure:
-        return lambda: drive(port, _builds(wrapped), seconds=setting.seconds, expect=201)
+    def posting(port: int, build_request: Callable[[dict[str, object]], Request]) -> Measure:
+        return lambda: drive(port, _builds(build_request), seconds=context.seconds, expect=201)
 
     with_row = interleaved(
-        posting(setting.baseline, plain), posting(setting.ours, ours), setting.rounds
+        posting(context.baseline, plain), posting(context.ours, ours), context.rounds
     )
     yield Row(
         "audited write / DRF create with ORM audit row", rate(with_row.baseline),
         rate(with_row.ours), with_row.rate_ratio, at_least=2.5,
     )  # fmt: skip
     in_sql = interleaved(
-        lambda: pgbench(setting.machine, VERSION_WITH_EVENT, setting.seconds),
-        posting(setting.ours, ours),
-        max(2, setting.rounds - 2),
+        lambda: pgbench(context.machine, VERSION_WITH_EVENT, context.seconds),
+        posting(context.ours, ours),
+        max(2, context.rounds - 2),
     )
     yield Row(
         f"audited write / the same inserts by pgbench, {CLIENTS} clients",

@@ -1,1 +1,1 @@
-"""The same task under our Celery settings and under Celery's own."""
+"""Celery apps that run the same task with Gatehouse's settings and with Celery's defaults."""

@@ -1,4 +1,4 @@
-"""`celery --app benchmarks.workers.ours`: the portal's own application."""
+"""`celery --app benchmarks.workers.ours`: Gatehouse's Celery app."""
 
 from portal.celery import app
 

@@ -1,4 +1,4 @@
-"""`celery --app benchmarks.workers.plain`: what Celery does without being told."""
+"""`celery --app benchmarks.workers.plain`: a Celery app with default settings."""
 
 import os
 

@@ -1,4 +1,4 @@
-"""A small audited change, as a sweep makes it."""
+"""A task that makes a small audited change, like a periodic sweep."""
 
 from celery import shared_task
 from django.db import transaction
@@ -13,10 +13,10 @@ NAME = "benchmarks.audited"
 
 @shared_task(name=NAME)
 def audited(number: int) -> None:
-    """Change one row and record it, in one transaction."""
+    """Update one row and record an audit event in the same transaction."""
     with transaction.atomic(durable=True):
         project = Project.objects.select_for_update(no_key=True).get(pk=1001 + number % 200)
-        project.description = f"Looked at {timezone.now():%H:%M:%S.%f}."
+        project.description = f"Updated at {timezone.now():%H:%M:%S.%f}."
         project.save(update_fields=["description"])
         record(
             CatalogEvent.PROJECT_CHANGED, subject=project, by=the_portal(),

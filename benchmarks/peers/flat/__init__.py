@@ -1,1 +1,1 @@
-"""A row that changes, and nothing that watches it."""
+"""An app with one unaudited model."""

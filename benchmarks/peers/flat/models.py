@@ -24,4 +24,4 @@ class Fields(models.Model):
 
 
 class Plain(Fields):
-    """Nobody watches it."""
+    """A model without any auditing."""

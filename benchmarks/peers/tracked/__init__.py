@@ -1,1 +1,1 @@
-"""The same row, watched by each peer in its usual way."""
+"""An app in which each audit library tracks a copy of the same model."""

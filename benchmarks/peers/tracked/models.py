@@ -1,4 +1,4 @@
-"""One table for each peer."""
+"""One model for each audit library."""
 
 import pghistory
 from auditlog.registry import auditlog
@@ -8,18 +8,18 @@ from benchmarks.peers.flat.models import Fields
 
 
 class Logged(Fields):
-    """Watched by django-auditlog: signals, a row of JSON with the differences."""
+    """Tracked by django-auditlog, which uses signals to store a JSON diff."""
 
 
 class Kept(Fields):
-    """Watched by django-simple-history: signals, a whole row."""
+    """Tracked by django-simple-history, which uses signals to store a full copy."""
 
     history = HistoricalRecords()
 
 
 @pghistory.track()
 class Followed(Fields):
-    """Watched by django-pghistory: a trigger, a whole row, and its context."""
+    """Tracked by django-pghistory, which uses a trigger to store a full copy and its context."""
 
 
 auditlog.register(Logged)
