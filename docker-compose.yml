@@ -1,6 +1,6 @@
 # Run Gatehouse in containers:  docker/make-secrets.sh && docker compose up --build
 # Then:  docker compose exec web python manage.py create_admin USERNAME
-# Put your settings in .env. See docs/operators.md.
+# Put your settings in .env. See docs/administration/configuration.md.
 name: gatehouse
 
 x-hardened: &hardened
@@ -35,7 +35,7 @@ x-gatehouse: &gatehouse
     CACHE_URL_FILE: /run/secrets/cache_url
     # Internal hosts that Gatehouse may connect to. Public hosts need no entry.
     OUTGOING_ALLOWED_HOSTS: "${OUTGOING_ALLOWED_HOSTS:-mlflow}"
-    # For example /etc/gatehouse/witnesses/policy. See docs/witnesses.md for the file formats.
+    # For example /etc/gatehouse/witnesses/policy. See docs/administration/witnesses.md for the file formats.
     WITNESS_POLICY_FILE: "${WITNESS_POLICY_FILE:-}"
     TIMESTAMP_ROOTS_FILE: "${TIMESTAMP_ROOTS_FILE:-}"
   secrets: [secret_key, privacy_key, database_url, redis_url, cache_url]
@@ -166,7 +166,7 @@ services:
       <<: [*environment, *mail]
       # A worker that is shutting down requeues its unfinished tasks.
       REMAP_SIGTERM: SIGQUIT
-      # Where to store checkpoints, such as s3://bucket/prefix (docs/witnesses.md). Put credentials and
+      # Where to store checkpoints, such as s3://bucket/prefix (docs/administration/witnesses.md). Put credentials and
       # certificates in docker/checkpoints, which is mounted at /etc/gatehouse/checkpoints.
       CHECKPOINT_STORE: "${CHECKPOINT_STORE:-audit.fallbacks.locked_bucket.LockedBucket}"
       CHECKPOINT_STORE_PLACE: "${CHECKPOINT_STORE_PLACE:-}"
@@ -249,7 +249,7 @@ services:
       retries: 3
       start_period: 90m
 
-  # Sends checkpoints to witnesses and the timestamp authority (docs/witnesses.md). Has no signing key.
+  # Sends checkpoints to witnesses and the timestamp authority (docs/administration/witnesses.md). Has no signing key.
   courier:
     <<: *gatehouse
     command: ["python", "manage.py", "courier"]
@@ -265,7 +265,7 @@ services:
       timeout: 5s
       retries: 3
 
-  # Streams the audit log to SIEMs and log servers (docs/siem.md). Only this service has their secrets.
+  # Streams the audit log to SIEMs and log servers (docs/integrations/siem.md). Only this service has their secrets.
   streamer:
     <<: *gatehouse
     command: ["python", "manage.py", "streamer"]
@@ -279,7 +279,7 @@ services:
       timeout: 5s
       retries: 3
 
-  # Sends notifications (docs/notifications.md). Only this service has the channel secrets.
+  # Sends notifications (docs/integrations/notifications.md). Only this service has the channel secrets.
   notifier:
     <<: *gatehouse
     command: ["python", "manage.py", "notifier"]
@@ -294,7 +294,7 @@ services:
       timeout: 5s
       retries: 3
 
-  # Monitors the live state of clusters (docs/watching.md). A second instance can run as a standby.
+  # Monitors the live state of clusters (docs/guides/drift.md). A second instance can run as a standby.
   watcher:
     <<: *gatehouse
     command: ["python", "manage.py", "watcher"]

@@ -65,7 +65,8 @@ def measure(context: Setting) -> Iterator[Row]:
             with_freezes = _took(lambda: may_begin(request, at=at), _CALLS)
             yield Row(
                 f"restriction check with {_FREEZES:,} freezes {label} / without: milliseconds",
-                f"{without_freezes:.2f} ms", f"{with_freezes:.2f} ms", with_freezes, at_most=_MOST_MILLISECONDS,
+                f"{without_freezes:.2f} ms", f"{with_freezes:.2f} ms",
+                with_freezes, at_most=_MOST_MILLISECONDS,
             )  # fmt: skip
         with connection.cursor() as cursor:
             cursor.execute(_THIS_MONTH, [_CHANGES])
