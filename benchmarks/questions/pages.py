@@ -1,4 +1,4 @@
-"""What a page costs when a hundred thousand change requests lie behind it.
+"""Page latency and query counts with 100,000 change requests.
 
 No HTML is cached, so every request costs what a user's first view of the page costs.
 """
@@ -17,7 +17,7 @@ from benchmarks.rounds import Measure, interleaved, latency
 from benchmarks.setting import Setting
 
 PAGES = {
-    # ours: (address, the same rows in the plain way)
+    # name: (Gatehouse URL, baseline URL for the same rows)
     "inbox": ("/", "/change-requests/?state=awaiting_approval&rows=20"),
     "project": ("/projects/service-7/", "/change-requests/?project=service-7&rows=12"),
     "25 change requests": ("/change-requests/", "/change-requests/?rows=25"),
@@ -35,12 +35,12 @@ def _client(session: str) -> Client:
 
 
 def queries_of(client: Client, path: str) -> int:
-    """Return how many queries the page takes in this process, session and person included."""
-    for _ in range(2):  # what a process looks up once is looked up before
-        with CaptureQueriesContext(connection) as seen:
-            answer = client.get(path)
-    assert answer.status_code == 200, (path, answer.status_code)  # noqa: PLR2004 -- OK
-    return len(seen)
+    """Return the page's query count, including the session and user queries."""
+    for _ in range(2):  # the first request fills the per-process caches
+        with CaptureQueriesContext(connection) as queries:
+            response = client.get(path)
+    assert response.status_code == 200, (path, response.status_code)  # noqa: PLR2004 -- OK
+    return len(queries)
 
 
 def _p95_ms(burst: Measure) -> float:
@@ -51,30 +51,30 @@ def _p95_ms(burst: Measure) -> float:
     return load.percentile(95) * 1000
 
 
-def measure(setting: Setting) -> Iterator[Row]:
-    """Ask as a person with a role in 200 projects, one page at a time."""
-    session, plain_session = setting.session("sofia"), setting.baseline_session
-    rounds = max(2, setting.rounds - 2)
+def measure(context: Setting) -> Iterator[Row]:
+    """Request one page at a time as a user with a role in 200 projects."""
+    session, plain_session = context.session("sofia"), context.baseline_session
+    rounds = max(2, context.rounds - 2)
     logging.disable(logging.INFO)
     for name, (path, plain_path) in PAGES.items():
-        client = _client(setting.ground.sessions["sofia"])
+        client = _client(context.ground.sessions["sofia"])
         count = queries_of(client, path)
         yield Row(f"{name} page: queries", "", str(count), count, at_most=_MOST_QUERIES)
-        ours = setting.one_at_a_time(setting.ours, Request(path, headers=session))
+        ours = context.one_at_a_time(context.ours, Request(path, headers=session))
         plain = Request(plain_path, headers=plain_session)
-        pair = interleaved(setting.one_at_a_time(setting.baseline, plain), ours, rounds)
+        pair = interleaved(context.one_at_a_time(context.baseline, plain), ours, rounds)
         yield Row(
             f"{name} page / select_related + Django template", latency(pair.baseline, 50),
             latency(pair.ours, 50), pair.latency_ratio(50),
         )  # fmt: skip
         p95 = _p95_ms(ours)
         yield Row(
-            f"{name} page: p95 in ms at {setting.ground.size:,} changes", "", f"{p95:.1f} ms", p95,
+            f"{name} page: p95 in ms at {context.ground.size:,} changes", "", f"{p95:.1f} ms", p95,
             at_most=_MAX_P95_MS,
         )  # fmt: skip
-        small = setting.one_at_a_time(setting.small, Request(path, headers=session))
-        grown = interleaved(small, ours, rounds)
+        small = context.one_at_a_time(context.small, Request(path, headers=session))
+        scaling = interleaved(small, ours, rounds)
         yield Row(
-            f"{name} page at ten times the rows", latency(grown.baseline, 50),
-            latency(grown.ours, 50), grown.latency_ratio(50), at_most=1.3,
+            f"{name} page at ten times the rows", latency(scaling.baseline, 50),
+            latency(scaling.ours, 50), scaling.latency_ratio(50), at_most=1.3,
         )  # fmt: skip
