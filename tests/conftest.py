@@ -4,6 +4,7 @@
 servers are. pytest-xdist's workers share the servers of the session; each has its own database.
 """
 
+import gc
 import os
 import sys
 from pathlib import Path
@@ -13,6 +14,7 @@ import pytest
 from django.conf import settings
 from pytest_django.plugin import blocking_manager_key
 
+from tests.support import suites
 from tests.support.services import Services
 
 _SERVICES = pytest.StashKey[Services]()
@@ -38,13 +40,41 @@ def pytest_configure(config):
     os.environ["DJANGO_ALLOW_ASYNC_UNSAFE"] = "1"
     # pytest-django sets Django up after this hook, if its settings are loaded by then.
     _ = settings.DATABASES
+    for marker in suites.MARKERS:
+        config.addinivalue_line("markers", marker)
+
+
+def _plan_path() -> Path:
+    return Path(os.environ["TEST_HOME"]) / "plan.json"
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection():
+    """Modules and collected tests live until the end, so the garbage collector can ignore them."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.collect()
+        gc.freeze()
+        gc.enable()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems(items):
+    suites.mark_slow_tests(items)  # before `-m` selects
+    yield
+    if os.environ.get("PYTEST_XDIST_WORKER") == "gw0":
+        from tests.support.distribution import write_plan  # noqa: PLC0415 -- only with pytest-xdist
+
+        write_plan(items, _plan_path())
 
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config, log):
     from tests.support.distribution import ByFile  # noqa: PLC0415 -- only with pytest-xdist
 
-    return ByFile(config, log)
+    return ByFile(config, log, _plan_path())
 
 
 @pytest.hookimpl(trylast=True)
@@ -56,25 +86,29 @@ def pytest_unconfigure(config):
 @pytest.fixture(scope="session")
 def django_db_setup(django_test_environment, django_db_blocker):
     """Create this process's database; it goes with the session's server."""
-    from tests.support import database  # noqa: PLC0415 -- needs Django
+    from tests.support import database, row_order  # noqa: PLC0415 -- needs Django
     from tests.support.kept import kept  # noqa: PLC0415 -- needs Django
 
     with django_db_blocker.unblock():
         database.create()
+    row_order.install()
     yield
     with django_db_blocker.unblock():
         kept.give_up()
+    database.disconnect()
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item):
-    """Let each file begin as it does when it is run alone."""
+    """Let each file begin as it does when it is run alone, and check for required programs."""
     if item.path != item.config.stash.get(_FILE, item.path):
         from tests.support.kept import kept  # noqa: PLC0415 -- needs Django
 
         with item.config.stash[blocking_manager_key].unblock():
             kept.count_from_one()
     item.config.stash[_FILE] = item.path
+    for marker in item.iter_markers("requires"):
+        suites.require(*marker.args, **marker.kwargs)
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -115,6 +149,23 @@ def kept_ground(db):
 
     kept.ensure("kept_ground")
     return Ground.there()
+
+
+def _kept_fixture(name: str):
+    """Define a fixture for a maker in `tests.support.kept.MAKERS`."""
+
+    def fixture(db):
+        from tests.support.kept import kept  # noqa: PLC0415 -- needs Django
+
+        return kept.ensure(name)
+
+    return pytest.fixture(fixture, name=name)
+
+
+kept_scene = _kept_fixture("kept_scene")
+kept_cards = _kept_fixture("kept_cards")
+kept_site = _kept_fixture("kept_site")
+kept_credit = _kept_fixture("kept_credit")
 
 
 @pytest.fixture(autouse=True)

@@ -12,7 +12,6 @@ from deployments.lineage.states import is_digest, spellings, states_named
 from deployments.lineage.uses import FOR_A_PAGE, uses_of
 from models_registry.models import Intake, ModelVersion
 from releases.actions.add_evidence import add_evidence
-from tests.releases.scene import make_scene
 from tests.releases.test_comparison import model, serve
 from tests.releases.test_data_changes import ONE, TWO, lock
 
@@ -32,8 +31,8 @@ def pipeline(raw, features, name="features"):
 
 
 @pytest.fixture
-def scene(db):
-    return make_scene()
+def scene(kept_scene):
+    return kept_scene
 
 
 def made_from(scene, md5=ONE, artifact="credit"):

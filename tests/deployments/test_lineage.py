@@ -33,7 +33,6 @@ from deployments.models import DeploymentState
 from models_registry.models import Intake, ModelVersion
 from releases.actions.add_evidence import add_evidence
 from releases.comparing.datasets import Dataset, Pin
-from tests.releases.scene import make_scene
 from tests.releases.test_comparison import model, serve
 from tests.releases.test_data_changes import ONE, TWO, lock
 
@@ -41,8 +40,8 @@ NOW = "2026-11-01T00:00:00Z"
 
 
 @pytest.fixture
-def scene(db):
-    return make_scene()
+def scene(kept_scene):
+    return kept_scene
 
 
 # ── the graph by itself ────────────────────────────────────────────────────────────────────────

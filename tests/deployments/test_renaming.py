@@ -16,13 +16,13 @@ from releases.actions.set_period import set_period
 from releases.errors import PolicyRefused
 from releases.models import ChangeRequest
 from tests import factories
-from tests.pages.world import POLICY, World
+from tests.pages.world import POLICY
 from tests.releases.scene import in_an_hour
 
 
 @pytest.fixture
-def world(db):
-    return World.make()
+def world(kept_world):
+    return kept_world
 
 
 def rename(world, name="rehearsal"):

@@ -19,7 +19,7 @@ from tests.support.log import BODY, Signing
 from tests.support.wait import wait_for
 
 KILLS = int(os.environ.get("GATEHOUSE_TORTURE", "6"))
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600 + 20 * KILLS)]
+pytestmark = [pytest.mark.slow, pytest.mark.drill, pytest.mark.timeout(600 + 20 * KILLS)]
 VICTIMS = ("postgres", "signer", "sequencer")
 INSERT = "INSERT INTO audit_event (stream, body) VALUES (%s, %s) RETURNING uid::text"
 

@@ -29,11 +29,11 @@ def secrets(settings, tmp_path):
 
 
 @pytest.fixture
-def lab(db, standin):
+def lab(kept_credit, standin):
     """A staffed project with a registry at the stand-in."""
     from tests.models_registry.lab import Lab  # noqa: PLC0415 -- needs Django
 
-    return Lab.make(standin.url)
+    return Lab.make(standin.url, kept_credit)
 
 
 @pytest.fixture

@@ -39,9 +39,13 @@ class Lab:
     project: Project
     registry: Registry
 
+    @staticmethod
+    def make_project():
+        return factories.staffed_project("credit")
+
     @classmethod
-    def make(cls, url, **spec):
-        project = factories.staffed_project("credit")
+    def make(cls, url, project=None, **spec):
+        project = project or cls.make_project()
         registry = create_registry(
             project, "main", RegistrySpec(tracking_url=url, **spec), by=factories.person("oskar")
         )

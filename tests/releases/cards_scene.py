@@ -53,7 +53,7 @@ class CardScene:
     scene: Scene
 
     def __getattr__(self, name: str) -> User:
-        return getattr(self.scene, name)
+        return getattr(self.__dict__.get("scene"), name)  # no scene yet while it is being copied
 
     def version(self, artifact: str = "credit-model") -> ArtifactVersion:
         return self.scene.version(artifact, kind="model")

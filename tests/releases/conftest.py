@@ -2,10 +2,8 @@ import pytest
 
 
 @pytest.fixture
-def scene(db):
-    from tests.releases.scene import make_scene  # noqa: PLC0415 -- needs Django
-
-    return make_scene()
+def scene(kept_scene):
+    return kept_scene
 
 
 @pytest.fixture
@@ -17,7 +15,5 @@ def shared_scene(transactional_db):
 
 
 @pytest.fixture
-def cards(db):
-    from tests.releases.cards_scene import make_card_scene  # noqa: PLC0415 -- needs Django
-
-    return make_card_scene()
+def cards(kept_cards):
+    return kept_cards

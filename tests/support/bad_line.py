@@ -50,7 +50,7 @@ def bad_line(server: str) -> Iterator[str]:
             """Say nothing."""
 
     line = ThreadingHTTPServer(("127.0.0.1", 0), Line)
-    Thread(target=line.serve_forever, daemon=True).start()
+    Thread(target=line.serve_forever, args=(0.02,), daemon=True).start()
     try:
         yield f"http://127.0.0.1:{line.server_port}"
     finally:

@@ -4,7 +4,8 @@ import shutil
 from pathlib import Path
 
 import axe_playwright_python
-import pytest
+
+from tests.support.suites import require
 
 CANDIDATES = ("chromium", "chromium-browser", "google-chrome")
 FLAGS = [
@@ -19,10 +20,9 @@ _RUN_AXE = """async () => (await axe.run(document, {resultTypes: ["violations"]}
 
 
 def executable() -> str:
-    """The browser's path; skips the test when there is none."""
+    """The browser's path. Without a browser, the test fails in CI and is skipped elsewhere."""
     found = next(filter(None, map(shutil.which, CANDIDATES)), None)
-    if found is None:
-        pytest.skip("no Chromium here; install it with: apt-get install chromium")
+    require(found, reason="Chromium is not installed: apt-get install chromium")
     return found
 
 

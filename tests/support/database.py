@@ -6,6 +6,7 @@ database back to the moment after `migrate` (the audit tables refuse TRUNCATE to
 
 import fcntl
 import os
+from functools import cache
 from pathlib import Path
 
 import psycopg
@@ -16,8 +17,8 @@ from psycopg import sql
 
 from devkit.launcher.postgres import PostgresServer
 from tests.support import migrated
+from tests.support.migrated import TEMPLATE
 
-TEMPLATE = "test_template"
 TRIES = 5
 
 _SNAPSHOT = (Path(__file__).parent / "snapshot.sql").read_bytes()
@@ -73,19 +74,33 @@ def _create_template() -> None:
     migrated.keep(server())
 
 
-def restore() -> None:
-    """Put the database back to the moment after `migrate`, past every trigger.
+@cache
+def _superuser() -> psycopg.Connection:
+    """Stays open, because a new connection would load the definition of every table again."""
+    return psycopg.connect(
+        server().url("postgres", name()), autocommit=True, options="-c lock_timeout=20s"
+    )
 
-    A page or a held call of the test may still be reading in another thread, two tables in another
-    order than these are emptied in; it has nothing left to say, so it is tried again.
+
+def disconnect() -> None:
+    """Close the connection that `restore()` keeps."""
+    if _superuser.cache_info().currsize:
+        _superuser().close()
+        _superuser.cache_clear()
+
+
+def restore() -> None:
+    """Reset the database to its state after `migrate`, bypassing all triggers.
+
+    Retries after a deadlock with a request that is still running in another thread, and when the
+    test has terminated the connection.
     """
     for tried in range(1, TRIES + 1):
         try:
-            with psycopg.connect(server().url("postgres", name())) as superuser:
-                superuser.execute("SET LOCAL lock_timeout = '20s'")
-                superuser.execute("SELECT test_support.restore()")
-        except psycopg.errors.DeadlockDetected:
-            if tried == TRIES:
+            _superuser().execute("SELECT test_support.restore()")
+        except psycopg.OperationalError as error:
+            disconnect()
+            if tried == TRIES or isinstance(error, psycopg.errors.LockNotAvailable):
                 raise
         else:
             return

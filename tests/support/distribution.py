@@ -1,38 +1,50 @@
-"""Which process of pytest-xdist runs what: a file's tests stay together, and the long ones begin first.
+"""Scheduling for pytest-xdist: a file's tests stay in one process, and slow files start first.
 
-Where several processes run a part of a file each, each of them sets up what the file's tests share.
-pytest-xdist's own groups (`--dist loadgroup`) are without effect here: pytest-xdist 3.8 writes them into
-a field of the test's id that pytest 9.2 no longer has.
+A file that is split between processes sets up its shared fixtures in each of them. `--dist loadgroup`
+has no effect here: pytest-xdist 3.8 writes the group into a field that pytest 9.2 no longer has.
+
+Only workers collect tests, so the first worker writes a plan for the scheduler to read.
 """
 
-from functools import cache
+import json
+from functools import cached_property
 from pathlib import Path
 
 from xdist.scheduler import LoadScopeScheduling
 
-TOGETHER = "tests/faults/"
-"""The folder whose files share a portal in processes of its own."""
+SHARED_FIXTURE = "_house"
+"""Starts a whole Gatehouse installation. All files that use it run in the same process."""
 
-ALONE = "tests/faults/test_log.py"
-"""The file there that shares nothing."""
+
+def write_plan(items, path: Path) -> None:
+    """Record the group of each file, and the groups that contain slow tests."""
+    groups = {_file(item.nodeid): _file(item.nodeid) for item in items}
+    for item in items:
+        if SHARED_FIXTURE in item.fixturenames:
+            groups[_file(item.nodeid)] = SHARED_FIXTURE
+    slow = {groups[_file(item.nodeid)] for item in items if item.get_closest_marker("slow")}
+    path.write_text(json.dumps({"groups": groups, "slow": sorted(slow)}))
+
+
+def _file(nodeid: str) -> str:
+    return nodeid.split("::", 1)[0]
 
 
 class ByFile(LoadScopeScheduling):
+    def __init__(self, config, log, plan_path: Path):
+        super().__init__(config, log)
+        self.plan_path = plan_path
+
+    @cached_property
+    def plan(self) -> dict:
+        return json.loads(self.plan_path.read_text())
+
     def _split_scope(self, nodeid: str) -> str:
-        file = nodeid.split("::", 1)[0]
-        return TOGETHER if file.startswith(TOGETHER) and file != ALONE else file
+        return self.plan["groups"][_file(nodeid)]
 
     def _assign_work_unit(self, node) -> None:
-        """Give out what is slow, then what has the most tests: what is left for the end is short."""
-        first = next((scope for scope in self.workqueue if self._is_slow(scope)), None)
+        """Assign slow groups first, then the largest, so that only short ones remain at the end."""
+        first = next((scope for scope in self.workqueue if scope in self.plan["slow"]), None)
         if first is not None:
             self.workqueue.move_to_end(first, last=False)
         super()._assign_work_unit(node)
-
-    def _is_slow(self, scope: str) -> bool:
-        return scope == TOGETHER or _holds_slow_tests(self.config.rootpath / scope)
-
-
-@cache
-def _holds_slow_tests(file: Path) -> bool:
-    return "pytest.mark.slow" in file.read_text(encoding="utf-8")

@@ -24,6 +24,7 @@ from devkit.launcher.ports import free_port
 from devkit.launcher.postgres import PostgresServer
 from devkit.launcher.unprivileged import postgres_identity
 from devkit.launcher.valkey import ValkeyServer
+from tests.support import migrated
 
 CHECKOUT = Path(__file__).resolve().parent.parent.parent
 DATABASE = "test_main"
@@ -70,9 +71,16 @@ class House:
 
     def set_up(self) -> None:
         """Start the servers and migrate; the portal's own processes are started by name."""
-        self.postgres.initialise()
+        migrated.lay_out(self.postgres)
+        is_empty = self.postgres.initialise()
         self.valkey.configure()
         self.start("postgres", "valkey")
+        if not is_empty:
+            with self.postgres.superuser() as superuser:
+                superuser.execute(f"ALTER DATABASE {migrated.TEMPLATE} RENAME TO {DATABASE}")
+            with self.postgres.superuser(DATABASE) as superuser:
+                superuser.execute("DROP SCHEMA test_support CASCADE")
+            return
         self.postgres.prepare(DATABASE)
         subprocess.run(
             [sys.executable, "manage.py", "migrate", "--verbosity", "0"],

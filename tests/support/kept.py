@@ -5,6 +5,7 @@ is `setUpTestData` of Django's own classes. It is all one transaction to the dat
 makes everything itself. Whatever commits gets nothing of it: its test makes its own.
 """
 
+import copy
 import importlib
 import time
 
@@ -17,6 +18,10 @@ MAKERS = {
     "kept_payments": "tests.factories:staffed_project",
     "kept_world": "tests.pages.world:World.make",
     "kept_ground": "tests.deployments.ground:Ground.make",
+    "kept_scene": "tests.releases.scene:make_scene",
+    "kept_cards": "tests.releases.cards_scene:make_card_scene",
+    "kept_site": "tests.catalog.protection.site:Site",
+    "kept_credit": "tests.models_registry.lab:Lab.make_project",
 }
 """What makes it, by the fixture that gives it."""
 
@@ -56,7 +61,7 @@ class Kept:
         self.atomic.__enter__()
         self.connection = connections["default"]
         self.name, self.since = name, time.monotonic()
-        make(name)
+        self.made = make(name)
         self.connection.check_constraints()
         self.connection.run_on_commit.clear()
 
@@ -79,19 +84,17 @@ class Kept:
             database.restore()
             self.has_counted = False
 
-    def ensure(self, name: str) -> None:
-        """In the test: it is there, or is made now."""
-        assert self.name in {"", name}, f"{self.name} is there already"
-        if not self.name:
-            make(name)
+    def ensure(self, name: str):
+        """Return the test's own copy of the maker's result; run the maker now if it is not kept."""
+        return copy.deepcopy(self.made) if self.name == name else make(name)
 
 
-def make(name: str) -> None:
+def make(name: str):
     module, _, path = MAKERS[name].partition(":")
     maker = importlib.import_module(module)
     for part in path.split("."):
         maker = getattr(maker, part)
-    maker()
+    return maker()
 
 
 def commits(item) -> bool:

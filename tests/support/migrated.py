@@ -15,6 +15,7 @@ from devkit.launcher.postgres import PostgresServer
 CHECKOUT = Path(__file__).resolve().parents[2]
 KEPT = CHECKOUT / ".gatehouse" / "test-postgres"
 AT_MOST = 6
+TEMPLATE = "test_template"
 DECIDED_BY = (
     "*/migrations/*.py",
     "*/*/migrations/*.py",

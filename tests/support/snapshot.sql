@@ -21,52 +21,80 @@ END
 $$;
 
 CREATE FUNCTION test_support.restore() RETURNS void LANGUAGE plpgsql
-    -- Ordinary triggers and foreign keys sleep for a replica.
+    -- Ordinary triggers and foreign keys do not fire on a replica.
     SET session_replication_role = replica
 AS $$
 DECLARE
     one record;
-    filled boolean;
+    differs boolean;
     columns text;
-    changed text[] := '{}';
+    changed regclass[] := '{}';
+    bloated regclass[] := '{}';
+    disable text;
+    enable text;
 BEGIN
-    FOR one IN SELECT tablename FROM pg_tables WHERE schemaname = 'public' LOOP
-        EXECUTE format('SELECT EXISTS (SELECT FROM public.%I)', one.tablename) INTO filled;
-        IF filled THEN
-            changed := changed || one.tablename::text;
+    FOR one IN
+        SELECT c.oid::regclass AS name, pg_relation_size(c.oid) AS bytes,
+            to_regclass(format('test_support.%I', 'seed_' || c.relname)) AS seed
+        FROM pg_class c WHERE c.relnamespace = 'public'::regnamespace AND c.relkind = 'r'
+    LOOP
+        differs := false;
+        IF one.seed IS NOT NULL THEN
+            EXECUTE format(
+                'SELECT ARRAY(SELECT t::text FROM %s t) <> ARRAY(SELECT t::text FROM %s t)',
+                one.name, one.seed
+            ) INTO differs;
+        ELSIF one.bytes > 0 THEN
+            EXECUTE format('SELECT EXISTS (SELECT FROM %s)', one.name) INTO differs;
+        END IF;
+        IF differs THEN
+            changed := changed || one.name;
+        END IF;
+        IF one.bytes > 1024 * 1024 THEN
+            bloated := bloated || one.name;
         END IF;
     END LOOP;
 
-    -- ENABLE ALWAYS triggers do not sleep; they are put to bed one by one and woken as they were.
-    CREATE TEMPORARY TABLE always ON COMMIT DROP AS
-        SELECT format('public.%I', c.relname) AS owner, t.tgname AS name
-        FROM pg_trigger t JOIN pg_class c ON c.oid = t.tgrelid
-        WHERE t.tgenabled = 'A' AND NOT t.tgisinternal AND c.relnamespace = 'public'::regnamespace;
-    FOR one IN SELECT * FROM always LOOP
-        EXECUTE format('ALTER TABLE %s DISABLE TRIGGER %I', one.owner, one.name);
-    END LOOP;
+    -- TRUNCATE creates new files for every table and index, which is much slower than DELETE. It is
+    -- used only once dead rows have piled up. (VACUUM would make the planner expect empty tables.)
+    IF bloated <> '{}' THEN
+        changed := ARRAY(
+            SELECT oid FROM pg_class WHERE relnamespace = 'public'::regnamespace AND relkind = 'r'
+        );
+    END IF;
 
     IF changed <> '{}' THEN
-        EXECUTE 'TRUNCATE ' || (SELECT string_agg(format('public.%I', t), ', ') FROM unnest(changed) t)
-            || ' CASCADE';
+        -- Wait for transactions that the test left running in other threads.
+        EXECUTE format('LOCK %s IN EXCLUSIVE MODE', array_to_string(changed, ', '));
+        -- ENABLE ALWAYS triggers fire on a replica too.
+        SELECT
+            string_agg(format('ALTER TABLE %s DISABLE TRIGGER %I', tgrelid::regclass, tgname), ';'),
+            string_agg(format('ALTER TABLE %s ENABLE ALWAYS TRIGGER %I', tgrelid::regclass, tgname), ';')
+            INTO disable, enable
+            FROM pg_trigger WHERE tgenabled = 'A' AND NOT tgisinternal AND tgrelid = ANY(changed);
+        EXECUTE coalesce(disable, '');
+        IF bloated <> '{}' THEN
+            EXECUTE 'TRUNCATE ' || array_to_string(changed, ', ');
+        END IF;
+        FOR one IN
+            SELECT oid::regclass AS name,
+                to_regclass(format('test_support.%I', 'seed_' || relname)) AS seed
+            FROM pg_class WHERE oid = ANY(changed)
+        LOOP
+            EXECUTE format('DELETE FROM %s', one.name);
+            CONTINUE WHEN one.seed IS NULL;
+            SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) INTO columns
+                FROM pg_attribute
+                WHERE attrelid = one.name AND attnum > 0 AND NOT attisdropped AND attgenerated = '';
+            EXECUTE format(
+                'INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s',
+                one.name, columns, columns, one.seed
+            );
+        END LOOP;
+        EXECUTE coalesce(enable, '');
     END IF;
-    FOR one IN SELECT substr(tablename, 6) AS name FROM pg_tables
-        WHERE schemaname = 'test_support' AND tablename LIKE 'seed\_%'
-    LOOP
-        SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) INTO columns
-            FROM pg_attribute
-            WHERE attrelid = format('public.%I', one.name)::regclass
-                AND attnum > 0 AND NOT attisdropped AND attgenerated = '';
-        EXECUTE format(
-            'INSERT INTO public.%I (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM test_support.%I',
-            one.name, columns, columns, 'seed_' || one.name
-        );
-    END LOOP;
+
     PERFORM setval(name::regclass, coalesce(last_value, start_value), last_value IS NOT NULL)
         FROM test_support.sequences;
-
-    FOR one IN SELECT * FROM always LOOP
-        EXECUTE format('ALTER TABLE %s ENABLE ALWAYS TRIGGER %I', one.owner, one.name);
-    END LOOP;
 END
 $$;

@@ -2,7 +2,7 @@
 
 from types import SimpleNamespace
 
-from tests.support.distribution import ByFile
+from tests.support.distribution import SHARED_FIXTURE, ByFile, write_plan
 
 
 class Process:
@@ -21,14 +21,22 @@ class Process:
         self.shutting_down = True
 
 
-def distributed(root, collection):
+def distributed(root, collection, *, slow=(), sharing=()):
     """Say what each of two processes is given to begin with."""
+    items = [
+        SimpleNamespace(
+            nodeid=nodeid,
+            fixturenames=[SHARED_FIXTURE] if nodeid in sharing else [],
+            get_closest_marker={"slow": nodeid in slow}.get,
+        )
+        for nodeid in collection
+    ]
+    write_plan(items, root / "plan.json")
     config = SimpleNamespace(
         getvalue={"tx": ["popen"] * 2}.get,
         option=SimpleNamespace(loadscopereorder=True),
-        rootpath=root,
     )
-    scheduler = ByFile(config)
+    scheduler = ByFile(config, None, root / "plan.json")
     processes = [Process(collection), Process(collection)]
     for process in processes:
         scheduler.add_node(process)
@@ -41,21 +49,13 @@ def of(file, count):
     return [f"{file}::test_it[{number}]" for number in range(count)]
 
 
-def written(root, **files):
-    for name, text in files.items():
-        (root / f"{name}.py").write_text(text)
-
-
 def test_a_file_stays_together_and_a_slow_one_is_not_left_for_the_end(tmp_path):
-    written(tmp_path, quick="", longer="", slow="@pytest.mark.slow")
     quick, longer, slow = of("quick.py", 4), of("longer.py", 5), of("slow.py", 3)
-    assert distributed(tmp_path, [*quick, *longer, *slow]) == [slow, longer]
+    assert distributed(tmp_path, [*quick, *longer, *slow], slow=slow[:1]) == [slow, longer]
 
 
 def test_what_shares_a_portal_of_its_own_stays_together(tmp_path):
-    (tmp_path / "tests" / "faults").mkdir(parents=True)
-    (tmp_path / "tests" / "faults" / "test_log.py").touch()
-    written(tmp_path, longer="")
-    sharing = [*of("tests/faults/test_wire.py", 2), *of("tests/faults/test_clock.py", 2)]
-    alone, longer = of("tests/faults/test_log.py", 3), of("longer.py", 6)
-    assert distributed(tmp_path, [*alone, *longer, *sharing]) == [sharing, longer]
+    sharing = [*of("test_wire.py", 2), *of("test_clock.py", 2)]
+    alone, longer = of("test_log.py", 3), of("longer.py", 6)
+    given = distributed(tmp_path, [*alone, *longer, *sharing], slow=sharing, sharing=sharing)
+    assert given == [sharing, longer]

@@ -1,6 +1,5 @@
 """Going back before what the migrations wrote in SQL, and forth again, makes the same database."""
 
-import os
 from contextlib import contextmanager
 
 import psycopg
@@ -80,7 +79,8 @@ def a_copy(*, is_empty=False):
             superuser.execute(sql.SQL("DROP DATABASE {}").format(copy))
 
 
-@pytest.mark.skipif("GATEHOUSE_TORTURE" not in os.environ, reason="takes longer than migrating")
+@pytest.mark.slow
+@pytest.mark.timeout(900)
 def test_every_app_goes_back_before_its_first_sql_and_forth(django_db_setup, django_db_blocker):
     graph = MigrationLoader(None).graph
     first = dict(reversed([key for key, _ in written_in_sql()]))
@@ -104,6 +104,7 @@ WHERE model IN ('pack', 'savedview', 'accessreview', 'accessdecision') ORDER BY 
 """
 
 
+@pytest.mark.slow
 def test_a_model_that_changes_its_app_keeps_its_rows_and_its_content_type(
     django_db_setup, django_db_blocker
 ):

@@ -28,7 +28,7 @@ def test_whatever_the_api_offered_it_still_offers(version):
     assert Offers(offered_by(version), now).sentences() == []
 
 
-@pytest.mark.skipif(not shutil.which("jq"), reason="the guide's commands need jq")
+@pytest.mark.requires(shutil.which("jq"), reason="jq is not installed: apt-get install jq")
 @pytest.mark.parametrize("version", sorted(set(RELEASED) - set(WITH_CLIENT)))
 @pytest.mark.django_db(transaction=True)
 def test_a_pipeline_written_for_a_released_version_still_gets_its_verdict(

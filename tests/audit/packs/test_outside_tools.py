@@ -24,8 +24,8 @@ def run(*command, cwd, stdin=None):
 
 
 def needs(program):
-    return pytest.mark.skipif(
-        shutil.which(program) is None, reason=f"{program} is not installed on this machine"
+    return pytest.mark.requires(
+        shutil.which(program), reason=f"{program} is not installed on this machine"
     )
 
 

@@ -25,10 +25,8 @@ def ledger(transactional_db, settings, tmp_path):
 
 
 @pytest.fixture
-def world(db):
-    from tests.pages.world import World  # noqa: PLC0415 -- needs Django
-
-    return World.make()
+def world(kept_world):
+    return kept_world
 
 
 @pytest.fixture

@@ -25,6 +25,7 @@ MUCH = int(os.environ.get("GATEHOUSE_TORTURE", "0"))
 pytestmark = [
     pytest.mark.django_db(transaction=True),
     pytest.mark.slow,
+    pytest.mark.drill,
     pytest.mark.timeout(300 + 10 * MUCH),
 ]
 

@@ -24,7 +24,7 @@ from tests.support.wait import wait_for
 from tests.support.worker import CHECKOUT, environment
 
 KILLS = int(os.environ.get("GATEHOUSE_TORTURE", "20"))
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(300 + 20 * KILLS)]
+pytestmark = [pytest.mark.slow, pytest.mark.drill, pytest.mark.timeout(300 + 20 * KILLS)]
 
 
 class Reader(threading.Thread):

@@ -157,6 +157,9 @@ def streamer_of_its_own():
     return process
 
 
+@pytest.mark.slow
+@pytest.mark.drill
+@pytest.mark.timeout(300 + 20 * KILLS)
 def test_whenever_it_is_killed_every_entry_is_there_in_order_and_nothing_is_torn(
     file, log, monkeypatch
 ):

@@ -4,7 +4,5 @@ import pytest
 
 
 @pytest.fixture
-def site(db):
-    from tests.catalog.protection.site import Site  # noqa: PLC0415 -- needs Django
-
-    return Site()
+def site(kept_site):
+    return kept_site

@@ -28,10 +28,13 @@ EXAMPLE = "https://gatehouse.example.com"
 MANUAL = (ROOT / "docs" / "integrations" / "alerts.md").read_text()
 DASHBOARD = json.loads((ROOT / "docker" / "grafana" / "gatehouse.json").read_text())
 
-pytestmark = pytest.mark.skipif(
-    installed() is None,
-    reason="Debian's packages prometheus and prometheus-alertmanager are not installed; they are only played",
-)
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.requires(
+        installed() is not None,
+        reason="needs Prometheus and Alertmanager: apt-get install prometheus prometheus-alertmanager",
+    ),
+]
 
 
 @contextmanager

@@ -1,0 +1,31 @@
+"""Which suite a test belongs to, and what happens when a program that it needs is missing.
+
+`make test` leaves out the tests marked `slow`; `make test-all` runs them too.
+"""
+
+import os
+
+import pytest
+
+MARKERS = (
+    "drill: `make drills` repeats it at a larger size (GATEHOUSE_TORTURE)",
+    "requires(found, reason): needs an external program; if not found, fails in CI and skips elsewhere",
+)
+
+SLOW_FIXTURES = {"browser", "live_server", "live_worker", "real_mlflow", "sandbox_cluster"}
+"""These start a browser, a server or a worker. Tests that use them are marked `slow` automatically."""
+
+
+def mark_slow_tests(items) -> None:
+    for item in items:
+        if SLOW_FIXTURES.intersection(item.fixturenames):
+            item.add_marker(pytest.mark.slow)
+
+
+def require(found: object, *, reason: str) -> None:
+    """Unless ``found`` is true, fail the test in CI and skip it elsewhere."""
+    if found:
+        return
+    if os.environ.get("CI"):
+        pytest.fail(f"Missing in CI: {reason}", pytrace=False)
+    pytest.skip(reason)
