@@ -1,4 +1,4 @@
-"""Pages of the app."""
+"""URLs of the releases app's pages."""
 
 from django.urls import URLPattern, URLResolver, path, register_converter
 

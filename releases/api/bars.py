@@ -1,4 +1,4 @@
-"""Bars: what was found to be bad, everywhere at once."""
+"""API for quarantines, which are called ``bars`` in routes and fields."""
 
 from typing import Any
 
@@ -18,21 +18,26 @@ from releases.models import Release
 
 
 class BarSerializer(serializers.Serializer[Any]):
-    """A bar on one content. Whatever contains it is barred too, under every name."""
+    """A quarantine on a digest. It covers everything that contains the digest, under any name."""
 
     id = serializers.IntegerField()
     kind = serializers.ChoiceField(BarredKind.choices)
     digest = serializers.CharField(
-        help_text="Of the artifact version, or of the release's content; see `kind`."
+        help_text="The digest of the artifact version or of the release's content, depending on `kind`."
     )
-    label = serializers.CharField(  # type: ignore[assignment]  # a field's name that the base class uses otherwise
+    label = serializers.CharField(  # type: ignore[assignment]  # shadows a base class attribute
         source="visible_label",
-        help_text="Its name where it was barred; the short digest if you cannot see that project.",
+        help_text=(
+            "The content's name when it was quarantined, or its short digest if you cannot view "
+            "the project."
+        ),
     )
     project = serializers.CharField(
         source="visible_project", help_text="Empty if you cannot see the project."
     )
-    everywhere = serializers.BooleanField(help_text="It holds in all other projects too.")
+    everywhere = serializers.BooleanField(
+        help_text="Whether the quarantine applies to all projects."
+    )
     reason = serializers.CharField()
     barred_by = serializers.CharField(source="barred_by.username")
     barred_at = serializers.DateTimeField()
@@ -42,21 +47,19 @@ class BarSerializer(serializers.Serializer[Any]):
 
 
 class NewBarSerializer(StrictSerializer):
-    """Why; and whether it shall hold in every project."""
+    """The reason for a quarantine and whether it applies to all projects."""
 
     reason = Text(max_length=2000)
     everywhere = serializers.BooleanField(required=False)
 
 
 class LiftSerializer(StrictSerializer):
-    """Why it may be used again."""
+    """The reason for removing a quarantine."""
 
     reason = Text(max_length=2000)
 
 
 class BarFilter(filters.FilterSet):
-    """Which bars."""
-
     project = filters.CharFilter("visible_project")
     digest = filters.CharFilter("digest")
     standing = filters.BooleanFilter("lifted_at", lookup_expr="isnull")
@@ -68,19 +71,24 @@ class BarsView(Endpoint):
     queryset = Bar.objects.none()
     filterset_class = BarFilter
 
-    @call("bars", "List what is barred", name="bars_list", answer=BarSerializer(many=True))
+    @call("bars", "List quarantines", name="bars_list", answer=BarSerializer(many=True))
     def get(self, request: Request) -> Response:
-        """In the projects that you see, newest first; lifted ones too, unless ``standing=true``."""
+        """Covers the projects you can view, newest first.
+
+        Use ``standing=true`` to omit removed quarantines.
+        """
         return self.listed(_visible(self), BarSerializer)
 
 
 class BarView(Endpoint):
     """``bars/{id}/``."""
 
-    @call("bars", "Read a bar", name="bars_read", answer=BarSerializer)
+    @call("bars", "Get a quarantine", name="bars_read", answer=BarSerializer)
     def get(self, request: Request, pk: int) -> Response:
-        """With the reason."""
-        return Response(BarSerializer(one(_visible(self).filter(pk=pk), f"no bar {pk}")).data)
+        """Returns the quarantine and its reason."""
+        return Response(
+            BarSerializer(one(_visible(self).filter(pk=pk), f"no quarantine {pk}")).data
+        )
 
 
 class LiftBarView(Endpoint):
@@ -90,17 +98,17 @@ class LiftBarView(Endpoint):
 
     @call(
         "bars",
-        "Lift a bar",
+        "Remove a quarantine",
         name="bars_lift",
         body=LiftSerializer,
         answer=BarSerializer,
         scope=Scope.RELEASES,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Needs ``bar_content`` there. Whoever signed before signs again."""
-        found = one(_visible(self).filter(pk=pk), f"no bar {pk}")
-        lifted = lift_bar(found, **self.body(LiftSerializer), by=self.caller)
-        return Response(_serialize(self, lifted))
+        """Requires ``bar_content`` in the quarantine's project. Earlier approvals must be given again."""
+        quarantine = one(_visible(self).filter(pk=pk), f"no quarantine {pk}")
+        removed = lift_bar(quarantine, **self.body(LiftSerializer), by=self.caller)
+        return Response(_serialize(self, removed))
 
 
 class BarReleaseView(Endpoint):
@@ -110,7 +118,7 @@ class BarReleaseView(Endpoint):
 
     @call(
         "bars",
-        "Bar a release",
+        "Quarantine a release",
         name="releases_bar",
         body=NewBarSerializer,
         answer=BarSerializer,
@@ -118,11 +126,14 @@ class BarReleaseView(Endpoint):
         scope=Scope.RELEASES,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Needs ``bar_content`` in its project. Change requests for the same content stop, under any name."""
+        """Requires ``bar_content`` in the project.
+
+        Stops change requests for the same content under any name.
+        """
         visible = Release.objects.visible_to(self.caller).select_related("project")
         release = one(visible.filter(pk=pk), f"no release {pk}")
-        made = bar(release, **self.body(NewBarSerializer), by=self.caller)
-        return Response(_serialize(self, made), status=201)
+        quarantine = bar(release, **self.body(NewBarSerializer), by=self.caller)
+        return Response(_serialize(self, quarantine), status=201)
 
 
 class BarVersionView(Endpoint):
@@ -132,7 +143,7 @@ class BarVersionView(Endpoint):
 
     @call(
         "bars",
-        "Bar an artifact version",
+        "Quarantine an artifact version",
         name="artifact_versions_bar",
         body=NewBarSerializer,
         answer=BarSerializer,
@@ -140,13 +151,13 @@ class BarVersionView(Endpoint):
         scope=Scope.RELEASES,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Needs ``bar_content`` in its project. Every release that contains the same digest is barred."""
+        """Requires ``bar_content`` in the project. Applies to every release that contains the same digest."""
         visible = ArtifactVersion.objects.visible_to(self.caller).select_related(
             "artifact__project"
         )
         version = one(visible.filter(pk=pk), f"no artifact version {pk}")
-        made = bar(version, **self.body(NewBarSerializer), by=self.caller)
-        return Response(_serialize(self, made), status=201)
+        quarantine = bar(version, **self.body(NewBarSerializer), by=self.caller)
+        return Response(_serialize(self, quarantine), status=201)
 
 
 def _serialize(view: Endpoint, row: Bar) -> Any:

@@ -142,7 +142,7 @@ class BaselineView(Endpoint):
 
     @call(
         "policies",
-        "Read a baseline policy",
+        "Get a baseline policy",
         name="baseline_policies_read",
         answer=BaselineSerializer,
     )

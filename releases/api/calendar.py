@@ -1,4 +1,4 @@
-"""Everything in the calendar between two moments, as JSON and as iCalendar."""
+"""API for the calendar in a time range, as JSON or iCalendar."""
 
 from collections.abc import Mapping
 from datetime import datetime, timedelta
@@ -23,13 +23,13 @@ from releases.models import PeriodKind
 from releases.states import ChangeRequestState
 
 LONGEST: Final = timedelta(days=100)
-"""Of the calendar in one answer."""
+"""The longest time range of one response."""
 MOST_CHANGES: Final = 500
-"""Of one day in one answer."""
+"""The most changes per day in one response."""
 
 
 class PlannedSerializer(serializers.Serializer[Any]):
-    """One time of a freeze or a change window."""
+    """One occurrence of a freeze or change window."""
 
     kind = serializers.ChoiceField(PeriodKind.choices, source="period.kind")
     id = serializers.IntegerField(source="period.pk")
@@ -44,17 +44,17 @@ class PlannedSerializer(serializers.Serializer[Any]):
 
 
 class HeldSerializer(LockSerializer):
-    """A lock and where it is."""
+    """A lock and its environment."""
 
     project = serializers.CharField(source="environment.project.slug")
     environment = serializers.CharField(source="environment.name")
 
 
 class DatedSerializer(serializers.Serializer[Any]):
-    """A change request at its moment: when it was done, or when it may begin."""
+    """A change request with the time it was deployed or is scheduled to start."""
 
     number = serializers.IntegerField()
-    label = serializers.CharField()  # type: ignore[assignment]  # a field's name that the base class uses otherwise
+    label = serializers.CharField()  # type: ignore[assignment]  # shadows a base class attribute
     at = serializers.DateTimeField(source="moment")
     state = serializers.ChoiceField(ChangeRequestState.choices)
     project = serializers.CharField(source="slug")
@@ -63,15 +63,15 @@ class DatedSerializer(serializers.Serializer[Any]):
 
 
 class CalendarSerializer(serializers.Serializer[Any]):
-    """Everything between two moments."""
+    """The calendar entries in a time range."""
 
     since = serializers.DateTimeField()
     until = serializers.DateTimeField()
     periods = PlannedSerializer(
-        many=True, help_text="Freezes and change windows, each time of them."
+        many=True, help_text="Every occurrence of a freeze or change window."
     )
     locks = HeldSerializer(many=True)
-    changes = DatedSerializer(many=True, help_text=f"At most {MOST_CHANGES} of each day.")
+    changes = DatedSerializer(many=True, help_text=f"At most {MOST_CHANGES} per day.")
 
 
 class CalendarView(Endpoint):
@@ -79,25 +79,34 @@ class CalendarView(Endpoint):
 
     @call(
         "calendar",
-        "Read the calendar",
+        "Get the calendar",
         name="calendar_read",
         answer=CalendarSerializer,
         parameters=[
-            query("from", datetime, "From when on; now, unless it is given."),
-            query("to", datetime, f"Until when; a month later, and at most {LONGEST.days} days."),
-            query("project", str, "Of one project alone."),
+            query("from", datetime, "The start of the range. Defaults to now."),
+            query(
+                "to",
+                datetime,
+                f"The end of the range, at most {LONGEST.days} days after the start. Defaults to 31 days.",
+            ),
+            query("project", str, "Limit the results to the project with this slug."),
         ],
     )
     def get(self, request: Request) -> Response:
-        """What is frozen, open, locked, scheduled and done, over all projects that you see."""
+        """Returns the freezes, change windows, locks and changes of all projects that you can view."""
         since, until = _between(request.query_params)
-        wanted = Wanted(project=request.query_params.get("project", ""))
-        if wanted.project:
-            self.project(wanted.project)
-        found = agenda_of(
-            self.caller, since=since, until=until, wanted=wanted, zone="UTC", most=MOST_CHANGES
+        agenda_filter = Wanted(project=request.query_params.get("project", ""))
+        if agenda_filter.project:
+            self.project(agenda_filter.project)
+        agenda = agenda_of(
+            self.caller,
+            since=since,
+            until=until,
+            wanted=agenda_filter,
+            zone="UTC",
+            most=MOST_CHANGES,
         )
-        return Response(CalendarSerializer(found).data)
+        return Response(CalendarSerializer(agenda).data)
 
 
 class CalendarFileView(Endpoint):
@@ -105,33 +114,33 @@ class CalendarFileView(Endpoint):
 
     @extend_schema(
         tags=["calendar"],
-        summary="Read the calendar as iCalendar",
+        summary="Get the calendar as iCalendar",
         operation_id="calendar_file",
         responses={(200, "text/calendar"): OpenApiTypes.STR},
         extensions={"x-scope": str(Scope.READ)},
     )
     def get(self, request: Request) -> HttpResponse:
-        """For calendar programs each person has an address of their own, on the calendar's page."""
+        """To subscribe from a calendar app, create a personal feed URL on the Calendar page."""
         return HttpResponse(calendar_file(self.caller), content_type=CONTENT_TYPE)
 
 
-def _between(asked: Mapping[str, str]) -> tuple[datetime, datetime]:
-    """Return what ``from`` and ``to`` say.
+def _between(params: Mapping[str, str]) -> tuple[datetime, datetime]:
+    """Parse the ``from`` and ``to`` parameters.
 
     Raises:
-        ValidationError: one is no time, or they do not fit together.
+        ValidationError: A timestamp or the range is invalid.
     """
-    moments = {}
+    timestamps = {}
     for name in ("from", "to"):
-        if asked.get(name):
+        if params.get(name):
             try:
-                moments[name] = Moment().run_validation(asked[name])
+                timestamps[name] = Moment().run_validation(params[name])
             except serializers.ValidationError as error:
                 raise serializers.ValidationError({name: error.detail}) from error
-    since = moments.get("from") or timezone.now()
-    until = moments.get("to") or since + timedelta(days=31)
+    since = timestamps.get("from") or timezone.now()
+    until = timestamps.get("to") or since + timedelta(days=31)
     if not timedelta() < until - since <= LONGEST:
         raise serializers.ValidationError(
-            {"to": [f"This lies after from, by at most {LONGEST.days} days."]}
+            {"to": [f"Must be after `from` and at most {LONGEST.days} days later."]}
         )
     return since, until

@@ -1,4 +1,4 @@
-"""Model cards over REST."""
+"""API for model cards."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -38,12 +38,12 @@ class CardSummarySerializer(serializers.Serializer[Any]):
     artifact_version = serializers.IntegerField(source="artifact_version_id")
     model = serializers.CharField(source="artifact_version.artifact.name")
     version = serializers.CharField(source="artifact_version.version")
-    revision = serializers.IntegerField(help_text="Number of the one that stands.")
+    revision = serializers.IntegerField(help_text="The current revision number.")
     owner = serializers.CharField(source="owner.username", allow_null=True, default=None)
     risk_tier = serializers.ChoiceField(RiskTier.choices, allow_blank=True)
     is_complete = serializers.BooleanField()
     is_reviewed = serializers.BooleanField(
-        help_text="Whether somebody else confirmed the revision that stands."
+        help_text="Whether a user other than the author approved the current revision."
     )
     is_overdue = serializers.BooleanField()
     reviewed_at = serializers.DateTimeField(allow_null=True)
@@ -51,14 +51,14 @@ class CardSummarySerializer(serializers.Serializer[Any]):
 
 
 class CardLeftOutSerializer(serializers.Serializer[Any]):
-    """A place in an imported document that was not taken over."""
+    """A part of a document that was not imported."""
 
     path = serializers.CharField()
     why = serializers.CharField()
 
 
 class CardImportReportSerializer(serializers.Serializer[Any]):
-    """What an import did, by the fields' titles; ``kept`` had other words in the document."""
+    """The result of an import, as field titles. ``kept`` lists existing values that were not overwritten."""
 
     taken = serializers.ListField(child=serializers.CharField(), required=False)
     replaced = serializers.ListField(child=serializers.CharField(), required=False)
@@ -66,7 +66,7 @@ class CardImportReportSerializer(serializers.Serializer[Any]):
 
 
 class CardRevisionSerializer(serializers.Serializer[Any]):
-    """One saved state of a card. Fields of ``content``: docs/models.md."""
+    """A saved revision of a model card. See docs/models.md for the fields of ``content``."""
 
     number = serializers.IntegerField()
     content = serializers.DictField()
@@ -74,7 +74,7 @@ class CardRevisionSerializer(serializers.Serializer[Any]):
     risk_tier = serializers.ChoiceField(RiskTier.choices, allow_blank=True)
     is_complete = serializers.BooleanField()
     digest = serializers.CharField()
-    source = serializers.ChoiceField(CardSource.choices)  # type: ignore[assignment]  # a field's name that the base class uses otherwise
+    source = serializers.ChoiceField(CardSource.choices)  # type: ignore[assignment]  # shadows a base class attribute
     evidence = serializers.IntegerField(source="evidence_id", allow_null=True)
     imported = CardImportReportSerializer(source="taken")
     left_out = CardLeftOutSerializer(many=True)
@@ -84,60 +84,63 @@ class CardRevisionSerializer(serializers.Serializer[Any]):
 
 
 class CardSerializer(CardSummarySerializer):
-    """A model card with the revision that stands."""
+    """A model card with its current revision."""
 
     missing = serializers.ListField(child=serializers.CharField())
     standing = CardRevisionSerializer()
 
 
 class NewRevisionSerializer(StrictSerializer):
-    """The whole card as it shall be; what is left out is empty."""
+    """The complete new content of a card. Omitted fields are cleared."""
 
     content = serializers.DictField()
-    owner = Text(max_length=150, required=False, allow_blank=True, help_text="A user name.")
+    owner = Text(max_length=150, required=False, allow_blank=True, help_text="A username.")
     risk_tier = Choice(RiskTier.choices, required=False, allow_blank=True)
     note = Text(max_length=LONGEST_NOTE, required=False, allow_blank=True)
     expected = Whole(
         min_value=0,
         required=False,
-        help_text="Number of the revision that was edited, 0 for none: another one answers 409.",
+        help_text=(
+            "The revision number you edited, or 0 for a new card. Returns 409 if it is not the "
+            "current one."
+        ),
     )
 
 
 class CardImportSerializer(StrictSerializer):
-    """A document: as multipart with a ``file``, or as JSON with a ``document``."""
+    """A document to import: multipart with a ``file``, or JSON with a ``document``."""
 
     file = serializers.FileField(required=False, allow_empty_file=True)
     document = serializers.JSONField(required=False)
     replace = serializers.BooleanField(
         required=False,
         default=False,
-        help_text="Take its words for fields that have others already.",
+        help_text="Overwrite fields that already have a value.",
     )
 
     def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:
-        """Refuse both, and neither."""
+        """Require exactly one of ``file`` and ``document``."""
         if ("file" in attrs) == ("document" in attrs):
             raise serializers.ValidationError(
-                {"file": ["Send either a multipart file or, as JSON, a document."]}
+                {"file": ["Send either a multipart `file` or a JSON `document`."]}
             )
         return attrs
 
 
 class NewCardReviewSerializer(StrictSerializer):
-    """What comes of reading a revision: it is confirmed, or sent back."""
+    """Approve a revision or request changes."""
 
     revision = Whole()
     next_review_at = Moment(required=False)
     reason = Text(max_length=LONGEST_TEXT, required=False, allow_blank=True)
     comment = Text(max_length=LONGEST_TEXT, required=False, allow_blank=True)
     send_back = serializers.BooleanField(
-        required=False, help_text="Ask for another revision; `comment` says what to change."
+        required=False, help_text="Request changes, which `comment` must describe."
     )
 
 
 class CardReviewSerializer(serializers.Serializer[Any]):
-    """A review."""
+    """A review of a model card revision."""
 
     revision = serializers.IntegerField(source="revision.number")
     reviewed_by = serializers.CharField(source="reviewed_by.username")
@@ -149,16 +152,20 @@ class CardReviewSerializer(serializers.Serializer[Any]):
 
 
 class CardFilter(filters.FilterSet):
-    """Which cards."""
-
     project = filters.CharFilter("project__slug")
     risk_tier = filters.ChoiceFilter(choices=RiskTier.choices)
     owner = filters.CharFilter("owner__username")
     complete = filters.BooleanFilter("is_complete")
-    overdue = filters.BooleanFilter(method="by_time", help_text="Of versions that matter still.")
+    overdue = filters.BooleanFilter(
+        method="filter_overdue",
+        help_text=(
+            "Filter by whether the review is overdue. Versions that are no longer in use are "
+            "never overdue."
+        ),
+    )
 
-    def by_time(self, rows: Any, _name: str, value: bool) -> Any:  # noqa: FBT001 -- as django-filter calls it
-        """Return those whose review is overdue, or those that are not due yet."""
+    def filter_overdue(self, rows: Any, _name: str, value: bool) -> Any:  # noqa: FBT001 -- as django-filter calls it
+        """Return the cards that are overdue, or those that are not due yet."""
         return rows.overdue() if value else rows.filter(next_review_at__gt=timezone.now())
 
 
@@ -175,64 +182,65 @@ class CardsView(Endpoint):
         answer=CardSummarySerializer(many=True),
     )
     def get(self, request: Request) -> Response:
-        """Of all projects that you may see, newest version first; ``overdue=true``: to be reviewed now."""
+        """Covers the projects you can view, newest version first.
+
+        Use ``overdue=true`` for overdue reviews.
+        """
         rows = ModelCard.objects.visible_to(self.caller).select_related(*_RELATED)
         return self.listed(rows, CardSummarySerializer)
 
 
 class _OfVersion(Endpoint):
-    """What is below ``artifact-versions/{id}/``."""
+    """Base class for the card endpoints under ``artifact-versions/{id}/``."""
 
     required_scope = Scope.ARTIFACTS
 
     def version(self, pk: int) -> ArtifactVersion:
-        """Return the version of the address."""
         visible = ArtifactVersion.objects.visible_to(self.caller)
         return one(
             visible.filter(pk=pk).select_related("artifact__project"), f"no artifact version {pk}"
         )
 
     def card(self, pk: int) -> ModelCard:
-        """Return the version's card."""
         visible = ModelCard.objects.visible_to(self.caller).select_related(*_RELATED)
-        return one(visible.filter(artifact_version=pk), f"no card of an artifact version {pk}")
+        return one(visible.filter(artifact_version=pk), f"no model card for artifact version {pk}")
 
     def revision(self, pk: int) -> CardRevision:
-        """Return the revision that stands."""
         revision = standing(self.card(pk))
         if revision is None:
-            raise NotFound(f"There is no card of an artifact version {pk} that you may see.")
+            raise NotFound(
+                f"Artifact version {pk} has no model card, or you do not have permission to view it."
+            )
         return revision
 
     def answer(self, pk: int, status: int = 200) -> Response:
-        """Answer with the card."""
         revision = self.revision(pk)
         card = revision.card
-        shown: dict[str, Any] = {
+        data: dict[str, Any] = {
             name: getattr(card, name)
             for name in (
                 "project", "artifact_version", "artifact_version_id", "revision", "owner", "risk_tier",
                 "is_complete", "is_reviewed", "reviewed_at", "next_review_at",
             )
         }  # fmt: skip
-        shown |= {"is_overdue": card.is_overdue(), "missing": missing_in(revision)}
-        return Response(CardSerializer({**shown, "standing": revision}).data, status=status)
+        data |= {"is_overdue": card.is_overdue(), "missing": missing_in(revision)}
+        return Response(CardSerializer({**data, "standing": revision}).data, status=status)
 
     def owner(self, fields: Mapping[str, Any]) -> User | None:
-        """Return the account that the body names."""
+        """Return the user named in the ``owner`` field."""
         name = fields.get("owner", "")
-        account = User.objects.filter(username=name).first() if name else None
-        if name and account is None:
-            raise InvalidInput.of("owner", f"Nobody here has the user name {name!r:.80}.")
-        return account
+        user = User.objects.filter(username=name).first() if name else None
+        if name and user is None:
+            raise InvalidInput.of("owner", f"User {name!r:.80} does not exist.")
+        return user
 
 
 class CardView(_OfVersion):
     """``artifact-versions/{id}/card/``."""
 
-    @call("model cards", "Read a model card", name="model_cards_read", answer=CardSerializer)
+    @call("model cards", "Get a model card", name="model_cards_read", answer=CardSerializer)
     def get(self, request: Request, pk: int) -> Response:
-        """With the revision that stands, and what is missing."""
+        """Includes the current revision and the required fields that are missing."""
         return self.answer(pk)
 
     @call(
@@ -244,7 +252,7 @@ class CardView(_OfVersion):
         scope=Scope.ARTIFACTS,
     )
     def put(self, request: Request, pk: int) -> Response:
-        """Needs ``edit_model_card``. Makes a revision; the same again makes none."""
+        """Requires ``edit_model_card``. Creates a revision unless nothing changed."""
         version = self.version(pk)
         fields = self.body(NewRevisionSerializer)
         owner = self.owner(fields)
@@ -267,10 +275,11 @@ class CardImportView(_OfVersion):
         scope=Scope.ARTIFACTS,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Hugging Face's README.md, Google's model card as JSON, or CycloneDX 1.5 to 1.7 as JSON.
+        """Accepts a Hugging Face README.md, Google Model Card Toolkit JSON or CycloneDX 1.5 to 1.7 JSON.
 
-        Needs ``edit_model_card``. Makes a revision: ``imported`` says which fields were taken and which
-        stayed, ``left_out`` what the card has no field for. The bytes are kept as evidence.
+        Requires ``edit_model_card``. Creates a revision, in which ``imported`` lists the imported
+        and unchanged fields and ``left_out`` lists unsupported content. The original document is
+        stored as evidence.
         """
         version = self.version(pk)
         fields = self.body(CardImportSerializer)
@@ -279,9 +288,11 @@ class CardImportView(_OfVersion):
             import_card(
                 version, stream, file_name=file_name, replace=fields["replace"], by=self.caller
             )
-        except (EvidenceRefused, InvalidInput) as refusal:
-            if "document" in fields and "file" in refusal.fields:
-                refusal.fields["document"] = refusal.fields.pop("file")  # as its sender calls it
+        except (EvidenceRefused, InvalidInput) as error:
+            if "document" in fields and "file" in error.fields:
+                error.fields["document"] = error.fields.pop(
+                    "file"
+                )  # report the error on the field that the client sent
             raise
         return self.answer(pk, 201)
 
@@ -299,7 +310,10 @@ class CardReviewsView(_OfVersion):
         scope=Scope.ARTIFACTS,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Needs ``edit_model_card``; nobody reviews what they wrote. The next review is due by the tier."""
+        """Requires ``edit_model_card``.
+
+        Authors cannot review their own card. The risk tier sets the next date.
+        """
         card = self.card(pk)
         review = review_card(card, **self.body(NewCardReviewSerializer), by=self.caller)
         return Response(CardReviewSerializer(review).data, status=201)
@@ -317,7 +331,7 @@ class CardRevisionsView(_OfVersion):
         answer=CardRevisionSerializer(many=True),
     )
     def get(self, request: Request, pk: int) -> Response:
-        """Newest first, each as it was saved."""
+        """Returns the revisions as they were saved, newest first."""
         rows = self.card(pk).revisions.select_related("owner", "saved_by")
         return self.listed(rows, CardRevisionSerializer)
 
@@ -327,15 +341,16 @@ class CardCycloneDXView(_OfVersion):
 
     @extend_schema(
         tags=["model cards"],
-        summary="Take a model card away as CycloneDX 1.7",
+        summary="Export a model card as CycloneDX 1.7",
         operation_id="model_cards_cyclonedx",
         responses={(200, "application/vnd.cyclonedx+json"): OpenApiTypes.OBJECT},
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request, pk: int) -> HttpResponse:
-        """One machine-learning model with its digest and ``modelCard``.
+        """Returns one machine learning model component with its digest and ``modelCard``.
 
-        A revision gives the same bytes until somebody reviews it; then ``version`` is one more.
+        The export of a revision is byte-identical until the next review, which increments
+        ``version``.
         """
         return cyclonedx_file(self.revision(pk))
 
@@ -345,11 +360,11 @@ class CardReadmeView(_OfVersion):
 
     @extend_schema(
         tags=["model cards"],
-        summary="Take a model card away as Hugging Face's README.md",
+        summary="Export a model card as a Hugging Face README.md",
         operation_id="model_cards_readme",
         responses={(200, "text/markdown"): OpenApiTypes.STR},
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request, pk: int) -> HttpResponse:
-        """Front matter with ``model-index``, and the sections of its template."""
+        """Returns front matter with ``model-index`` and the sections of the Hugging Face template."""
         return readme_file(self.revision(pk))

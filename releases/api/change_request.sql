@@ -1,5 +1,5 @@
--- A change request as the API shows it: one statement, the document made here.
--- The deployments are of the app above; their table is named, as the layers are about imports.
+-- Build the API representation of a change request as JSON, in one query.
+-- This reads a table of the deployments app by name, because the layering rules apply only to imports.
 SELECT json_build_object(
     'number', cr.number,
     'label', 'CR-' || cr.number,
@@ -111,16 +111,16 @@ SELECT json_build_object(
         'at', nullif(cr.dry_run ->> 'at', '')
     ) END,
     'blocked_by', turn.blocker,
-    -- What is approved and may begin is in the queue.
+    -- An approved request that no restriction blocks is in the queued state.
     'may_begin', json_build_object(
         'now', cr.state = 'queued' AND turn.blocker IS NULL,
         'reasons', CASE
-            WHEN turn.blocker IS NOT NULL THEN '["Another change request goes first."]'
+            WHEN turn.blocker IS NOT NULL THEN '["Another change request is ahead in the queue."]'
             WHEN cr.state IN ('approved', 'scheduled', 'queued') THEN cr.held_by
-            WHEN cr.state IN ('deploying', 'verifying') THEN '["It has begun already."]'
+            WHEN cr.state IN ('deploying', 'verifying') THEN '["The deployment has already started."]'
             WHEN cr.state IN ('submitted', 'checking', 'blocked', 'awaiting_approval')
-                THEN '["It is not approved yet."]' || cr.held_by
-            ELSE '["It has ended."]'
+                THEN '["The request is not approved yet."]' || cr.held_by
+            ELSE '["The request is closed."]'
         END,
         'next_opening', {held_until}
     ),

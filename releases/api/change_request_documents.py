@@ -1,4 +1,4 @@
-"""What calls about change requests take and give."""
+"""Request and response serializers for change requests."""
 
 from typing import Any
 
@@ -17,67 +17,65 @@ from releases.states import ChangeRequestState
 
 @extend_schema_field({"oneOf": [{"type": "integer", "minimum": 1}, {"type": "string"}]})
 class ReleaseName(serializers.Field[Any, Any, Any, Any]):
-    """A release by its id (a number) or its version (a text)."""
+    """A reference to a release by ID (an integer) or version (a string)."""
 
     def to_internal_value(self, data: Any) -> int | str:
-        """Return the id or the version."""
-        if isinstance(data, str) and 0 < len(data) <= 128 and "\x00" not in data:  # noqa: PLR2004 -- of the model
+        if isinstance(data, str) and 0 < len(data) <= 128 and "\x00" not in data:  # noqa: PLR2004 -- Release.version max_length
             return data
         if isinstance(data, int) and not isinstance(data, bool) and 0 < data <= LARGEST_ID:
             return data
-        raise serializers.ValidationError("Give the release's id (a number) or version (a text).")
+        raise serializers.ValidationError("Enter a release ID (an integer) or version (a string).")
 
     def to_representation(self, value: Any) -> Any:
-        """Return it as it is."""
         return value
 
 
 class NewChangeRequestSerializer(StrictSerializer):
-    """A change request to open. ``release`` is an id or a version, ``environment`` a name."""
+    """A change request to submit. ``release`` is an ID or a version, and ``environment`` is a name."""
 
     release = ReleaseName()
     environment = Text(max_length=63)
     when = Choice(
         [NEXT_WINDOW],
         required=False,
-        help_text="Begin when the next change window opens, instead of `not_before`.",
+        help_text="Start when the next change window opens. Use instead of `not_before`.",
     )
 
     def get_fields(self) -> dict[str, serializers.Field[Any, Any, Any, Any]]:
-        """Add what the requester fills in."""
+        """Add the model fields that the requester fills in."""
         return super().get_fields() | taken_by(ChangeRequest, ChangeRequest.ASKED)
 
 
 class DecisionSerializer(StrictSerializer):
-    """A yes to what ``statement_digest`` of the change request says."""
+    """An approval of the statement identified by the change request's ``statement_digest``."""
 
     statement_digest = Text(max_length=71)
     comment = Text(max_length=4000, required=False, allow_blank=True)
 
 
 class RejectionSerializer(StrictSerializer):
-    """A no, with its reason."""
+    """A rejection and its reason."""
 
     statement_digest = Text(max_length=71)
     comment = Text(max_length=4000)
 
 
 class WithdrawalSerializer(StrictSerializer):
-    """Why it is withdrawn; both may be left out."""
+    """A withdrawal. Both fields are optional."""
 
     statement_digest = Text(max_length=71, required=False)
     comment = Text(max_length=4000, required=False, allow_blank=True)
 
 
 class ReviewSerializer(StrictSerializer):
-    """What a look back at an emergency change found."""
+    """The result of an emergency change's post-implementation review."""
 
     outcome = serializers.ChoiceField(ReviewOutcome.choices)
     notes = Text(max_length=4000)
 
 
 class OverrideSerializer(StrictSerializer):
-    """Why it cannot wait."""
+    """The reason why a change cannot wait for the current restrictions to end."""
 
     reason = Text(max_length=2000)
     reviewed = serializers.ListField(
@@ -90,14 +88,14 @@ class OverrideSerializer(StrictSerializer):
 
 
 class PersonReadSerializer(serializers.Serializer[Any]):
-    """A person in a document."""
+    """A user."""
 
     username = serializers.CharField()
     name = serializers.CharField()
 
 
 class ReleaseReadSerializer(serializers.Serializer[Any]):
-    """The release that is to be put there."""
+    """The release to deploy."""
 
     id = serializers.IntegerField()
     version = serializers.CharField()
@@ -105,7 +103,7 @@ class ReleaseReadSerializer(serializers.Serializer[Any]):
 
 
 class PolicyReadSerializer(serializers.Serializer[Any]):
-    """The policy version that it was evaluated against."""
+    """The policy version that the request was evaluated against."""
 
     name = serializers.CharField()
     version = serializers.IntegerField()
@@ -113,11 +111,12 @@ class PolicyReadSerializer(serializers.Serializer[Any]):
 
 
 class GateReportSerializer(serializers.Serializer[Any]):
-    """One of several reports that a gate judged together."""
+    """One of several reports that a gate evaluated together."""
 
     id = serializers.IntegerField()
     artifact_version = serializers.IntegerField(
-        allow_null=True, help_text="What it is about; null for the release as a whole."
+        allow_null=True,
+        help_text="The artifact version that the report covers, or null for the whole release.",
     )
     name = serializers.CharField()
     outcome = serializers.ChoiceField([str(outcome) for outcome in EvidenceOutcome])
@@ -125,29 +124,30 @@ class GateReportSerializer(serializers.Serializer[Any]):
 
 
 class GateSerializer(serializers.Serializer[Any]):
-    """One gate's outcome; only pass, warn and waived let through."""
+    """A gate's result. Only `pass`, `warn` and `waived` allow the change."""
 
     name = serializers.CharField()
-    outcome = serializers.ChoiceField([str(word) for word in GateVerdict])
+    outcome = serializers.ChoiceField([str(verdict) for verdict in GateVerdict])
     detail = serializers.CharField()
-    satisfied_by = serializers.CharField(help_text="What would satisfy it.")
+    satisfied_by = serializers.CharField(help_text="How to make the gate pass.")
     artifact_version = serializers.IntegerField(allow_null=True)
     evidence = serializers.IntegerField(
-        allow_null=True, help_text="The newest report that it read."
+        allow_null=True, help_text="The latest report that the gate evaluated."
     )
     reports = GateReportSerializer(
-        many=True, help_text="All that it read, if they were several; the worst first, at most 50."
+        many=True,
+        help_text="All evaluated reports, if there was more than one. Worst first, at most 50.",
     )
     waiver = serializers.IntegerField(
-        allow_null=True, help_text="The waiver by which it lets through."
+        allow_null=True, help_text="The ID of the waiver that covers the gate."
     )
     manual_uploaders = PersonReadSerializer(
-        many=True, help_text="People who manually uploaded its evidence. They cannot approve."
+        many=True, help_text="Users who manually uploaded the gate's evidence. They cannot approve."
     )
 
 
 class WaiverReadSerializer(serializers.Serializer[Any]):
-    """A waiver that holds for this request, or was given on it."""
+    """A waiver that applies to this request or was created on it."""
 
     id = serializers.IntegerField()
     gate = serializers.CharField()
@@ -161,25 +161,25 @@ class WaiverReadSerializer(serializers.Serializer[Any]):
 
 
 class ExcludedSerializer(PersonReadSerializer):
-    """Somebody who holds the role and may not sign this change."""
+    """A user who has the required role but cannot approve this change."""
 
     why = serializers.CharField()
 
 
 class EligibleSerializer(PersonReadSerializer):
-    """Somebody who can still sign."""
+    """A user who can still approve."""
 
     away_until = serializers.DateTimeField(
-        required=False, help_text="Only of who is away; somebody else may be quicker."
+        required=False, help_text="Present only if the user is absent."
     )
 
 
 class RuleSerializer(serializers.Serializer[Any]):
-    """How an approval rule stands; rules are never summed."""
+    """The progress of one approval rule. Each rule must be satisfied separately."""
 
     name = serializers.CharField()
     title = serializers.CharField()
-    required = serializers.IntegerField()  # type: ignore[assignment]  # a field's name that the base class uses otherwise
+    required = serializers.IntegerField()  # type: ignore[assignment]  # shadows a base class attribute
     given = serializers.IntegerField()
     missing = serializers.IntegerField()
     eligible = EligibleSerializer(many=True)
@@ -188,7 +188,7 @@ class RuleSerializer(serializers.Serializer[Any]):
 
 
 class ApprovalSerializer(serializers.Serializer[Any]):
-    """One person's signed yes or no."""
+    """A user's approval or rejection."""
 
     id = serializers.IntegerField()
     person = PersonReadSerializer()
@@ -202,7 +202,7 @@ class ApprovalSerializer(serializers.Serializer[Any]):
 
 
 class DeploymentReadSerializer(serializers.Serializer[Any]):
-    """The newest attempt to carry it out."""
+    """The latest deployment attempt."""
 
     id = serializers.IntegerField()
     state = serializers.CharField()
@@ -212,31 +212,37 @@ class DeploymentReadSerializer(serializers.Serializer[Any]):
 
 
 class RunsThereSerializer(serializers.Serializer[Any]):
-    """An artifact of the release as it runs there, or ran when the request began."""
+    """The deployed version of one of the release's artifacts, now or when this deployment started."""
 
     artifact = serializers.CharField()
     version = serializers.CharField()
     digest = serializers.CharField()
-    change_request = serializers.IntegerField(help_text="Which one put it there.")
-    is_certain = serializers.BooleanField(
-        help_text="False after a deployment whose end nobody could tell."
+    change_request = serializers.IntegerField(
+        help_text="The change request that deployed this version."
     )
-    is_newer = serializers.BooleanField(help_text="Whether this request would undo it.")
+    is_certain = serializers.BooleanField(
+        help_text="False if a deployment ended in an unknown state."
+    )
+    is_newer = serializers.BooleanField(
+        help_text="Whether the deployed version is newer, so that this request would downgrade it."
+    )
 
 
 class MayBeginSerializer(serializers.Serializer[Any]):
-    """Whether a worker may begin with it now."""
+    """Whether the deployment can start now."""
 
     now = serializers.BooleanField()
-    reasons = serializers.ListField(child=serializers.CharField(), help_text="Why not.")
+    reasons = serializers.ListField(
+        child=serializers.CharField(), help_text="The blockers that prevent the start."
+    )
     next_opening = serializers.DateTimeField(
         allow_null=True,
-        help_text="When nothing but gates and signatures holds it; null if unknown.",
+        help_text="When the blockers end, not counting gates and approvals. Null if unknown.",
     )
 
 
 class OverrideReadSerializer(serializers.Serializer[Any]):
-    """Who let it through what the calendar held against it, and why."""
+    """An override of a freeze, change window or lock."""
 
     by = PersonReadSerializer()
     at = serializers.DateTimeField()
@@ -244,7 +250,7 @@ class OverrideReadSerializer(serializers.Serializer[Any]):
 
 
 class DryRunSerializer(serializers.Serializer[Any]):
-    """What the environment's target said when it was asked whether it would take this, before people were."""
+    """The result of the dry run on the deployment target, which runs before approvals are requested."""
 
     result = serializers.ChoiceField(DryRunResult.choices)
     sentence = serializers.CharField()
@@ -252,28 +258,32 @@ class DryRunSerializer(serializers.Serializer[Any]):
 
 
 class CommentSerializer(serializers.Serializer[Any]):
-    """What somebody said, asked, or wants to have changed."""
+    """A comment, a question or a request for changes."""
 
     id = serializers.IntegerField()
     kind = serializers.ChoiceField(CommentKind.choices)
     text = serializers.CharField()
     written_by = serializers.CharField()
     written_at = serializers.DateTimeField()
-    person = serializers.CharField(allow_null=True, help_text="Who is asked.")
-    role = serializers.CharField(allow_null=True, help_text="Or everybody with this role.")
-    answers = serializers.IntegerField(allow_null=True, help_text="An earlier comment.")
+    person = serializers.CharField(allow_null=True, help_text="The user who is asked to answer.")
+    role = serializers.CharField(
+        allow_null=True, help_text="The role whose members are asked to answer."
+    )
+    answers = serializers.IntegerField(
+        allow_null=True, help_text="The ID of the comment that this one replies to."
+    )
     settled_at = serializers.DateTimeField(
-        allow_null=True, help_text="Since when nobody waits for an answer or a change any more."
+        allow_null=True, help_text="When the question or request for changes was resolved."
     )
 
 
 class ReviewReadSerializer(serializers.Serializer[Any]):
     """The post-implementation review of an emergency change."""
 
-    owner = serializers.CharField(allow_null=True, help_text="Who is asked to do it.")
+    owner = serializers.CharField(allow_null=True, help_text="The user assigned to the review.")
     due_at = serializers.DateTimeField()
     is_overdue = serializers.BooleanField(
-        help_text="Then the project's next normal change does not begin."
+        help_text="An overdue review blocks the project's next normal change."
     )
     outcome = serializers.ChoiceField(ReviewOutcome.choices, allow_null=True)
     notes = serializers.CharField()
@@ -282,10 +292,10 @@ class ReviewReadSerializer(serializers.Serializer[Any]):
 
 
 class ChangeRequestSerializer(serializers.Serializer[Any]):
-    """A change request with everything that decides it; describes ``change_request.sql``."""
+    """A change request with its gates, approvals and deployment status."""
 
     number = serializers.IntegerField()
-    label = serializers.CharField()  # type: ignore[assignment]  # a field's name that the base class uses otherwise
+    label = serializers.CharField()  # type: ignore[assignment]  # shadows a base class attribute
     project = serializers.CharField()
     environment = serializers.CharField()
     release = ReleaseReadSerializer()
@@ -306,27 +316,29 @@ class ChangeRequestSerializer(serializers.Serializer[Any]):
     waivers = WaiverReadSerializer(many=True)
     comments = CommentSerializer(many=True)
     review = ReviewReadSerializer(
-        allow_null=True, help_text="Null of a change that owes none, or has not ended."
+        allow_null=True, help_text="Null if no review is required or the change has not finished."
     )
     blocking = serializers.ListField(child=serializers.CharField())
     notices = serializers.ListField(
-        child=serializers.CharField(), help_text="What to know before signing; holds nothing up."
+        child=serializers.CharField(),
+        help_text="Information for approvers. Notices do not block the change.",
     )
     running = RunsThereSerializer(many=True)
-    goes_back = serializers.BooleanField(help_text="Whether it replaces something newer.")
+    goes_back = serializers.BooleanField(help_text="Whether the change is a downgrade.")
     dry_run = DryRunSerializer(
         allow_null=True,
-        help_text="Null where the target cannot be asked, as one that is reached by hand.",
+        help_text="Null if the target does not support dry runs, as with manual deployments.",
     )
     blocked_by = serializers.IntegerField(
-        allow_null=True, help_text="While it is queued: the change request that goes first."
+        allow_null=True,
+        help_text="While queued, the number of the change request that this one is waiting for.",
     )
     may_begin = MayBeginSerializer()
     overrides = OverrideReadSerializer(many=True)
     deployment = DeploymentReadSerializer(allow_null=True)
 
     def get_fields(self) -> dict[str, serializers.Field[Any, Any, Any, Any]]:
-        """Add what else the requester fills in; what was there from the start has its place above."""
+        """Add the requester's model fields that are not declared above."""
         declared = super().get_fields()
         added = [name for name in ChangeRequest.ASKED if name not in declared]
         return declared | shown_of(ChangeRequest, added)
@@ -336,7 +348,7 @@ class ChangeRequestSummarySerializer(serializers.Serializer[Any]):
     """A change request in a list."""
 
     number = serializers.IntegerField()
-    label = serializers.CharField()  # type: ignore[assignment]  # a field's name that the base class uses otherwise
+    label = serializers.CharField()  # type: ignore[assignment]  # shadows a base class attribute
     project = serializers.CharField()
     environment = serializers.CharField()
     release = ReleaseReadSerializer()
@@ -350,7 +362,7 @@ class ChangeRequestSummarySerializer(serializers.Serializer[Any]):
 
 
 class VerdictSerializer(serializers.Serializer[Any]):
-    """One word for CI. ``done`` says that it is the last one."""
+    """The status of a change request, summarized for CI. ``done`` is true once it is final."""
 
     decision = serializers.ChoiceField(
         ["pending", "blocked", "approved", "rejected", "deployed", "failed"]
@@ -361,7 +373,8 @@ class VerdictSerializer(serializers.Serializer[Any]):
         "`gate/` uses up the approval."
     )
     blocked_by = serializers.IntegerField(
-        allow_null=True, help_text="While it is queued: the change request that goes first."
+        allow_null=True,
+        help_text="While queued, the number of the change request that this one is waiting for.",
     )
     reasons = serializers.ListField(child=serializers.CharField())
     state = serializers.ChoiceField(ChangeRequestState.choices)

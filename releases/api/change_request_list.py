@@ -1,4 +1,4 @@
-"""The list of change requests: which there are, and which of them are asked for."""
+"""The SQL query and filters for change request lists."""
 
 from collections.abc import Iterable
 from functools import cache
@@ -18,7 +18,7 @@ from releases.states import ChangeRequestState
 
 
 class ChangeRequestFilter(filters.FilterSet):
-    """Which change requests. What they mean in SQL is said in ``LISTING``."""
+    """Declares and validates the filters. ``LISTING`` implements them in SQL."""
 
     project = filters.CharFilter("project__slug")
     environment = filters.CharFilter("environment__name", "now_or_formerly")
@@ -31,9 +31,9 @@ class ChangeRequestFilter(filters.FilterSet):
     def only_waiting(
         self, queryset: QuerySet[ChangeRequest], name: str, value: object
     ) -> QuerySet[ChangeRequest]:
-        """Return those that the caller's signature would bring nearer."""
-        mine = ChangeRequest.objects.waiting_for(self.request.user).values("pk")
-        return queryset.filter(pk__in=mine) if value else queryset.exclude(pk__in=mine)
+        """Filter by whether the request is waiting for the caller's approval."""
+        waiting = ChangeRequest.objects.waiting_for(self.request.user).values("pk")
+        return queryset.filter(pk__in=waiting) if value else queryset.exclude(pk__in=waiting)
 
 
 LISTING: Final = Listing(
@@ -82,39 +82,40 @@ LISTING: Final = Listing(
 )
 
 
-def change_requests(asked: QueryDict, caller: User, of: Project | None = None) -> Fetch:
-    """Return how to get the change requests that are asked for.
+def change_requests(params: QueryDict, caller: User, of: Project | None = None) -> Fetch:
+    """Return a function that fetches the matching change requests.
 
     Args:
-        asked: the query of the address.
-        caller: who asks; without ``of`` only what this account may see is listed.
-        of: the project whose list it is, which the caller may see.
+        params: The query string.
+        caller: Without ``project``, only requests that this user can view are listed.
+        project: Limits the list to a project, which the caller must be able to view.
 
     Raises:
-        ValidationError: a filter holds what it cannot hold.
+        ValidationError: A filter value is invalid.
     """
-    parameters: dict[str, Any] = {**checked(_form()(asked)), **visibility_parameters(caller)}
-    always = _in_states(parameters.pop("state", []))
+    parameters: dict[str, Any] = {**checked(_form()(params)), **visibility_parameters(caller)}
+    conditions = _in_states(parameters.pop("state", []))
     if of is not None:
         parameters["of"] = of.pk
     elif not parameters["sees_everything"]:
         # For a list, it is faster to look up the visible projects first.
-        always.append(f"cr.project_id = ANY(ARRAY({visible_project_ids_sql()}))")
-    return LISTING.fetch(always, parameters)
+        conditions.append(f"cr.project_id = ANY(ARRAY({visible_project_ids_sql()}))")
+    return LISTING.fetch(conditions, parameters)
 
 
 def _in_states(states: Iterable[str]) -> list[str]:
-    """Return the condition with its words in it: only then can the database tell a rare state from most.
+    """Return the state condition with literal values instead of parameters.
 
-    A prepared statement is planned without its parameters, and would sort all that was ever deployed.
+    A prepared statement is planned without its parameters. PostgreSQL could then not recognize a
+    rare state, and would sort every deployed request.
     """
-    words = sorted({ChangeRequestState(state).value for state in states})
-    return [f"cr.state IN ({', '.join(repr(word) for word in words)})"] if words else []
+    values = sorted({ChangeRequestState(state).value for state in states})
+    return [f"cr.state IN ({', '.join(repr(value) for value in values)})"] if values else []
 
 
 @cache
 def _form() -> type[forms.Form]:
-    """Return the form; composing it anew takes longer than the query."""
+    """Return the filter form class, cached because building it takes longer than the query."""
     form: type[forms.Form] = ChangeRequestFilter(
         queryset=ChangeRequest.objects.none()
     ).get_form_class()

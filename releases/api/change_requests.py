@@ -1,4 +1,4 @@
-"""Change requests: open, read, decide, and ask for the verdict."""
+"""API to submit, read, approve and reject change requests and to poll their verdict."""
 
 import re
 from functools import partial
@@ -42,24 +42,26 @@ _ID: Final = re.compile(r"[0-9]{1,18}")
 
 
 class ChangeRequestEndpoint(Endpoint):
-    """What all calls about change requests share."""
+    """Base class for change request endpoints."""
 
     queryset = ChangeRequest.objects.none()
     filterset_class = ChangeRequestFilter
     required_scope = Scope.CHANGES
 
     def read(self, number: int, status: int = 200) -> HttpResponse:
-        """Answer with the change request."""
+        """Return the change request as a response."""
         return self.written(document_of(number, caller=self.caller), status)
 
     def ensure_visible(self, number: int) -> None:
-        """Refuse what the caller may not see before an action locks it.
+        """Check that the caller can view the request before an action locks it.
 
         Raises:
-            NotFound: there is none, or the caller may not see its project.
+            NotFound: The request does not exist or the caller cannot view its project.
         """
         if not ChangeRequest.objects.visible_to(self.caller).filter(pk=number).exists():
-            raise NotFound(f"There is no change request CR-{number} that you may see.")
+            raise NotFound(
+                f"Change request CR-{number} does not exist, or you do not have permission to view it."
+            )
 
 
 class ChangeRequestsView(ChangeRequestEndpoint):
@@ -72,7 +74,7 @@ class ChangeRequestsView(ChangeRequestEndpoint):
         answer=ChangeRequestSummarySerializer(many=True),
     )
     def get(self, request: Request) -> HttpResponse:
-        """Newest first. ``state`` may be given several times."""
+        """Sorted newest first. The ``state`` parameter can be repeated."""
         return self.fetched(change_requests(request.query_params, self.caller))
 
 
@@ -86,13 +88,13 @@ class ProjectChangeRequestsView(ChangeRequestEndpoint):
         answer=ChangeRequestSummarySerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> HttpResponse:
-        """Newest first. ``state`` may be given several times."""
+        """Sorted newest first. The ``state`` parameter can be repeated."""
         project = self.project(slug)
         return self.fetched(change_requests(request.query_params, self.caller, of=project))
 
     @call(
         "change requests",
-        "Ask for a release to be put on an environment",
+        "Submit a change request",
         name="change_requests_open",
         body=NewChangeRequestSerializer,
         answer=ChangeRequestSerializer,
@@ -100,9 +102,9 @@ class ProjectChangeRequestsView(ChangeRequestEndpoint):
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, slug: str) -> HttpResponse:
-        """Needs ``submit_change`` in the environment. The gates are evaluated before the answer.
+        """Requires ``submit_change`` in the environment. Gates are evaluated before the response is sent.
 
-        ``Location`` is the address to poll: the verdict.
+        The ``Location`` header contains the verdict URL to poll.
         """
         project = self.project(slug)
         fields = self.body(NewChangeRequestSerializer)
@@ -112,14 +114,14 @@ class ProjectChangeRequestsView(ChangeRequestEndpoint):
         ).first()
         if environment is None:
             raise InvalidInput.of(
-                "environment", f"{slug} has no environment {fields['environment']!r:.80}."
+                "environment", f"Project {slug} has no environment {fields['environment']!r:.80}."
             )
         fields["environment"] = environment
         change_request = submit(release, **fields, by=self.caller)
-        answer = self.read(change_request.number, status=201)
+        response = self.read(change_request.number, status=201)
         verdict = f"/api/v1/change-requests/{change_request.number}/verdict/"
-        answer["Location"] = request.build_absolute_uri(verdict)
-        return answer
+        response["Location"] = request.build_absolute_uri(verdict)
+        return response
 
 
 class ChangeRequestView(ChangeRequestEndpoint):
@@ -127,12 +129,12 @@ class ChangeRequestView(ChangeRequestEndpoint):
 
     @call(
         "change requests",
-        "Read a change request",
+        "Get a change request",
         name="change_requests_read",
         answer=ChangeRequestSerializer,
     )
     def get(self, request: Request, number: int) -> HttpResponse:
-        """By its number, as ``12`` or ``CR-12``. ``statement_digest`` is what an approval signs."""
+        """Accepts the number as ``12`` or ``CR-12``. Send the returned ``statement_digest`` to approve."""
         return self.read(number)
 
 
@@ -150,18 +152,18 @@ class ApproveView(ChangeRequestEndpoint):
         scope=Scope.APPROVE,
     )
     def post(self, request: Request, number: int) -> HttpResponse:
-        """For people who hold a role that a rule names, and whose own change it is not.
+        """Requires a role named in an approval rule. You cannot approve your own change.
 
-        A statement digest that is no longer the present one is refused with 409 and what changed.
+        If the statement digest is outdated, returns 409 with a description of what changed.
         """
         self.ensure_visible(number)
-        signed = self.body(DecisionSerializer)
+        decision = self.body(DecisionSerializer)
         try:
-            approve(number, **signed, by=self.caller)
+            approve(number, **decision, by=self.caller)
         except IllegalTransition:
             if not target_answered(number, caller=self.caller):
                 raise
-            approve(number, **signed, by=self.caller)
+            approve(number, **decision, by=self.caller)
         return self.read(number)
 
 
@@ -179,7 +181,7 @@ class RejectView(ChangeRequestEndpoint):
         scope=Scope.APPROVE,
     )
     def post(self, request: Request, number: int) -> HttpResponse:
-        """One no is enough and final; the comment says why."""
+        """A single rejection is final. The comment must give the reason."""
         self.ensure_visible(number)
         reject(number, **self.body(RejectionSerializer), by=self.caller)
         return self.read(number)
@@ -197,7 +199,7 @@ class WithdrawView(ChangeRequestEndpoint):
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, number: int) -> HttpResponse:
-        """For whoever asked for it, and for those who may stop deployments there; before it begins."""
+        """Allowed for the requester and users who can stop deployments, until the deployment starts."""
         self.ensure_visible(number)
         comment = self.body(WithdrawalSerializer).get("comment", "")
         withdraw(number, comment=comment, by=self.caller)
@@ -218,7 +220,7 @@ class ReviewView(ChangeRequestEndpoint):
         scope=Scope.APPROVE,
     )
     def post(self, request: Request, number: int) -> HttpResponse:
-        """For people who may sign there and had no part in the change, once it has ended."""
+        """Available after the change ends, to the environment's approvers who were not involved in it."""
         self.ensure_visible(number)
         review_emergency(number, **self.body(ReviewSerializer), by=self.caller)
         return self.read(number)
@@ -229,16 +231,16 @@ class OverrideView(ChangeRequestEndpoint):
 
     @call(
         "change requests",
-        "Let a change request through the calendar",
+        "Override freezes, change windows and locks",
         name="change_requests_override",
         body=OverrideSerializer,
         answer=ChangeRequestSerializer,
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, number: int) -> HttpResponse:
-        """Through the freezes, closed change windows and the lock that hold it now, and nothing else.
+        """Overrides only the freezes, closed change windows and lock that block the request now.
 
-        Needs what it takes to set those. Everybody who signed reads the reason.
+        Requires permission to manage those restrictions. The reason is shown to all approvers.
         """
         self.ensure_visible(number)
         override(number, **self.body(OverrideSerializer), by=self.caller)
@@ -250,60 +252,65 @@ class VerdictView(ChangeRequestEndpoint):
 
     @call(
         "change requests",
-        "Ask for the verdict",
+        "Get the verdict",
         name="change_requests_verdict",
         answer=VerdictSerializer,
-        parameters=[query("wait", float, f"Seconds to hold, at most {LONGEST_WAIT:g}.")],
+        parameters=[
+            query("wait", float, f"Long polling timeout in seconds, at most {LONGEST_WAIT:g}.")
+        ],
     )
     def get(self, request: Request, number: int) -> HttpResponse:
-        """Made for CI: ask again until ``done``.
+        """Intended for CI. Poll until ``done`` is true.
 
-        With ``wait`` the call is held until the verdict changes or is the last one. With ``If-None-Match``
-        an unchanged verdict is 304. ``Retry-After`` comes when there was no room to hold the call.
+        With ``wait``, the response is delayed until the verdict changes or is final. With
+        ``If-None-Match``, an unchanged verdict returns 304. ``Retry-After`` is set if the server
+        had no capacity for long polling.
         """
         wait = _seconds(request.query_params.get("wait"))
-        known = request.headers.get("If-None-Match", "")
-        verdict, held = verdict_of(
+        known_etags = request.headers.get("If-None-Match", "")
+        verdict, could_wait = verdict_of(
             number,
             caller=self.caller,
-            known=known,
+            known=known_etags,
             wait=wait,
             look=partial(ensure_still_good, request),
         )
         headers = {"ETag": verdict.etag, "Cache-Control": "no-cache"}
-        if not held:
+        if not could_wait:
             headers["Retry-After"] = "2"
-        if known and verdict.etag in known:
+        if known_etags and verdict.etag in known_etags:
             return HttpResponseNotModified(headers=headers)
         return HttpResponse(verdict.body, content_type="application/json", headers=headers)
 
 
-def _seconds(asked: str | None) -> float:
-    if asked is None:
+def _seconds(value: str | None) -> float:
+    if value is None:
         return 0.0
-    if not _SECONDS.fullmatch(asked):
-        raise ValidationError({"wait": [f"Give seconds, from 0 to {LONGEST_WAIT:g}."]})
-    return min(float(asked), LONGEST_WAIT)
+    if not _SECONDS.fullmatch(value):
+        raise ValidationError({"wait": [f"Enter a number of seconds from 0 to {LONGEST_WAIT:g}."]})
+    return min(float(value), LONGEST_WAIT)
 
 
-def release_named(project: Project, named: int | str) -> Release:
-    """Return the project's release of that id or version."""
-    key = {"pk": named} if isinstance(named, int) else {"version": named}
+def release_named(project: Project, reference: int | str) -> Release:
+    """Return the project's release with the given ID or version."""
+    key = {"pk": reference} if isinstance(reference, int) else {"version": reference}
     release = Release.objects.filter(project=project, **key).first()
     if release is None:
-        raise InvalidInput.of("release", f"{project.slug} has no release {named!r:.80}.")
-    if isinstance(named, str) and _ID.fullmatch(named):
+        raise InvalidInput.of(
+            "release", f"Project {project.slug} has no release {reference!r:.80}."
+        )
+    if isinstance(reference, str) and _ID.fullmatch(reference):
         _refuse_id_in_quotes(release)
     return release
 
 
 def _refuse_id_in_quotes(release: Release) -> None:
-    """Ask which one is meant where a version is also the id of another release of the project."""
+    """Reject a version that is also the ID of another release in the project."""
     others = Release.objects.filter(project=release.project_id, pk=int(release.version))
     for other in others.exclude(pk=release.pk):
         raise InvalidInput.of(
             "release",
-            f"{release.version!r} is the version of one release and the id of another. Give the id of the "
-            f"one you mean, as a number without quotes: {release.pk} for the version {release.version}, "
-            f"{other.pk} for the version {other.version}.",
+            f"{release.version!r} is ambiguous: it is the version of one release and the ID of "
+            f"another. Send the ID as a number without quotes: {release.pk} for version "
+            f"{release.version}, or {other.pk} for version {other.version}.",
         )

@@ -1,4 +1,4 @@
-"""Change windows."""
+"""API for change windows."""
 
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -15,11 +15,11 @@ from releases.models import PeriodKind
 
 
 class ChangeWindowSerializer(PeriodSerializer):
-    """A change window: planned changes begin there inside such windows only."""
+    """A change window. In its scope, planned changes start only while a window is open."""
 
 
 class NewChangeWindowSerializer(NewPeriodSerializer):
-    """A change window to set. ``recurrence`` is an RRULE, such as ``FREQ=WEEKLY;BYDAY=TU,TH``."""
+    """A change window to create. ``recurrence`` is an RRULE, such as ``FREQ=WEEKLY;BYDAY=TU,TH``."""
 
 
 class ChangeWindowsView(PeriodEndpoint):
@@ -35,12 +35,12 @@ class ChangeWindowsView(PeriodEndpoint):
         answer=ChangeWindowSerializer(many=True),
     )
     def get(self, request: Request) -> Response:
-        """Those about projects that you see, newest first; lifted ones too, unless ``standing=true``."""
+        """Covers the projects you can view, newest first. Use ``standing=true`` to omit removed windows."""
         return self.listed(self.visible(), self.shape)
 
     @call(
         "calendar",
-        "Set a change window",
+        "Create a change window",
         name="change_windows_set",
         body=NewChangeWindowSerializer,
         answer=ChangeWindowSerializer,
@@ -48,7 +48,10 @@ class ChangeWindowsView(PeriodEndpoint):
         scope=Scope.CHANGES,
     )
     def post(self, request: Request) -> Response:
-        """From now on planned changes begin there in its windows only. Needs what a freeze needs."""
+        """Planned changes in its scope then start only in a window.
+
+        Requires the same permission as a freeze.
+        """
         return self.made()
 
 
@@ -60,24 +63,24 @@ class ChangeWindowView(PeriodEndpoint):
 
     @call(
         "calendar",
-        "Read a change window",
+        "Get a change window",
         name="change_windows_read",
         answer=ChangeWindowSerializer,
     )
     def get(self, request: Request, pk: int) -> Response:
-        """With the reason."""
+        """Returns the change window and its reason."""
         return Response(self.shape(self.found(pk)).data)
 
     @call(
         "calendar",
-        "Change a change window",
+        "Update a change window",
         name="change_windows_change",
         body=NewChangeWindowSerializer,
         answer=ChangeWindowSerializer,
         scope=Scope.CHANGES,
     )
     def patch(self, request: Request, pk: int) -> Response:
-        """What is not named stays. Needs what it takes to set it."""
+        """Omitted fields keep their values. Requires the same permission as creating the window."""
         return self.changed(pk)
 
 
@@ -88,12 +91,12 @@ class LiftChangeWindowView(PeriodEndpoint):
 
     @call(
         "calendar",
-        "Lift a change window",
+        "Remove a change window",
         name="change_windows_lift",
         body=LiftPeriodSerializer,
         answer=ChangeWindowSerializer,
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """For good. An environment without any window is changed at any time."""
+        """Removal is permanent. An environment without change windows accepts changes at any time."""
         return self.lifted(pk)

@@ -1,4 +1,4 @@
-"""Would this go? What a change request would meet, without making one."""
+"""API that evaluates a change request as a dry run, without creating it."""
 
 from typing import Any
 
@@ -26,7 +26,7 @@ from releases.settling import results_of
 
 
 class CheckSerializer(StrictSerializer):
-    """A release, or the artifact versions of one that is not sealed yet, and where it would go."""
+    """The target environment and either a release or the artifact versions of a future release."""
 
     release = ReleaseName(required=False)
     artifact_versions = serializers.ListField(
@@ -40,13 +40,17 @@ class CheckSerializer(StrictSerializer):
 
 
 class CheckedSerializer(serializers.Serializer[Any]):
-    """What would come of it now."""
+    """The result of a dry run."""
 
-    would_pass = serializers.BooleanField(help_text="Whether people would be asked to sign.")
-    blocking = serializers.ListField(child=serializers.CharField(), help_text="Why not.")
+    would_pass = serializers.BooleanField(
+        help_text="Whether the request would pass its gates and be sent for approval."
+    )
+    blocking = serializers.ListField(
+        child=serializers.CharField(), help_text="The reasons why the request would be blocked."
+    )
     gates = GateSerializer(many=True)
-    rules = RuleSerializer(many=True, help_text="Who would have to sign.")
-    may_begin = MayBeginSerializer(help_text="When it could begin, once everybody has signed.")
+    rules = RuleSerializer(many=True, help_text="The approvals that would be required.")
+    may_begin = MayBeginSerializer(help_text="When the deployment could start after approval.")
 
 
 class CheckView(Endpoint):
@@ -56,60 +60,60 @@ class CheckView(Endpoint):
 
     @call(
         "change requests",
-        "Ask whether a change would go",
+        "Dry-run a change request",
         name="change_requests_check",
         body=CheckSerializer,
         answer=CheckedSerializer,
         scope=Scope.READ,
     )
     def post(self, request: Request, slug: str) -> Response:
-        """Creates nothing. The answer is as if you asked for the change now."""
+        """Returns the result as if you submitted the request now. Nothing is created."""
         project = self.project(slug)
-        asked = self.body(CheckSerializer)
+        params = self.body(CheckSerializer)
         environment = project.environments.filter(
-            name__now_or_formerly=asked["environment"]
+            name__now_or_formerly=params["environment"]
         ).first()
         if environment is None:
             raise InvalidInput.of(
-                "environment", f"{slug} has no environment {asked['environment']!r:.80}."
+                "environment", f"Project {slug} has no environment {params['environment']!r:.80}."
             )
         environment.project = project
-        if ("release" in asked) == ("artifact_versions" in asked):
-            raise InvalidInput.of("release", "Name a release, or the artifact_versions of one.")
+        if ("release" in params) == ("artifact_versions" in params):
+            raise InvalidInput.of("release", "Send either `release` or `artifact_versions`.")
         content = (
-            release_named(project, asked["release"])
-            if "release" in asked
-            else asked["artifact_versions"]
+            release_named(project, params["release"])
+            if "release" in params
+            else params["artifact_versions"]
         )
-        kind = asked.get("kind", ChangeKind.PROMOTION)
-        found = would_go(content, environment, kind=kind, by=self.caller)
-        results = results_of(found)
+        kind = params.get("kind", ChangeKind.PROMOTION)
+        evaluation = would_go(content, environment, kind=kind, by=self.caller)
+        results = results_of(evaluation)
         users = User.objects.filter(pk__in={pk for gate in results for pk in gate.manual_uploaders})
         uploaders = {
             user.pk: {"username": user.username, "name": user.display_name} for user in users
         }
-        answer = {
-            "would_pass": not found.blocking,
-            "blocking": found.blocking,
+        data = {
+            "would_pass": not evaluation.blocking,
+            "blocking": evaluation.blocking,
             "gates": [
                 {
-                    "name": each.name,
-                    "outcome": each.outcome,
-                    "detail": each.detail,
-                    "satisfied_by": each.satisfied_by,
-                    "artifact_version": each.item.artifact_version_id if each.item else None,
-                    "evidence": each.evidence_id,
-                    "reports": each.reports,
-                    "waiver": each.waiver_id,
-                    "manual_uploaders": [uploaders[pk] for pk in each.manual_uploaders],
+                    "name": result.name,
+                    "outcome": result.outcome,
+                    "detail": result.detail,
+                    "satisfied_by": result.satisfied_by,
+                    "artifact_version": result.item.artifact_version_id if result.item else None,
+                    "evidence": result.evidence_id,
+                    "reports": result.reports,
+                    "waiver": result.waiver_id,
+                    "manual_uploaders": [uploaders[pk] for pk in result.manual_uploaders],
                 }
-                for each in results
+                for result in results
             ],
-            "rules": rules_as_read(found),
+            "rules": rules_as_read(evaluation),
             "may_begin": {
-                "now": found.start.now,
-                "reasons": found.start.reasons,
-                "next_opening": found.start.next_opening,
+                "now": evaluation.start.now,
+                "reasons": evaluation.start.reasons,
+                "next_opening": evaluation.start.next_opening,
             },
         }
-        return Response(CheckedSerializer(answer).data)
+        return Response(CheckedSerializer(data).data)

@@ -1,4 +1,4 @@
-"""Comments on change requests."""
+"""API for comments on change requests."""
 
 from rest_framework import serializers
 from rest_framework.request import Request
@@ -16,14 +16,17 @@ from releases.models import CommentKind
 
 
 class NewCommentSerializer(StrictSerializer):
-    """What to say. Only a question is for somebody: a ``person`` by user name, or a ``role`` by slug."""
+    """A comment to add. Only a question can address a ``person`` (username) or a ``role`` (slug)."""
 
     text = Text(max_length=4000)
     kind = serializers.ChoiceField(CommentKind.choices, required=False)
     person = Text(max_length=150, required=False)
     role = Text(max_length=63, required=False)
     answers = serializers.IntegerField(
-        required=False, min_value=1, max_value=LARGEST_ID, help_text="Id of an earlier comment."
+        required=False,
+        min_value=1,
+        max_value=LARGEST_ID,
+        help_text="The ID of the comment to reply to.",
     )
 
 
@@ -42,27 +45,32 @@ class CommentsView(ChangeRequestEndpoint):
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, number: int) -> Response:
-        """For everybody who sees the project. To ask for changes one has to be allowed to sign there."""
+        """Anyone who can view the project can comment.
+
+        Only the environment's approvers can request changes.
+        """
         self.ensure_visible(number)
-        said = self.body(NewCommentSerializer)
-        if "person" in said:
-            said["person"] = User.objects.filter(username=said["person"], is_active=True).first()
-            if said["person"] is None:
-                raise InvalidInput.of("person", "There is no such account.")
-        if "role" in said:
-            said["role"] = Role.objects.filter(slug=said["role"]).first()
-            if said["role"] is None:
-                raise InvalidInput.of("role", "There is no such role.")
-        made = comment(number, **said, by=self.caller)
-        shown = {
-            "id": made.pk,
-            "kind": made.kind,
-            "text": made.text,
+        fields = self.body(NewCommentSerializer)
+        if "person" in fields:
+            fields["person"] = User.objects.filter(
+                username=fields["person"], is_active=True
+            ).first()
+            if fields["person"] is None:
+                raise InvalidInput.of("person", "No active user has this username.")
+        if "role" in fields:
+            fields["role"] = Role.objects.filter(slug=fields["role"]).first()
+            if fields["role"] is None:
+                raise InvalidInput.of("role", "No role has this slug.")
+        created = comment(number, **fields, by=self.caller)
+        data = {
+            "id": created.pk,
+            "kind": created.kind,
+            "text": created.text,
             "written_by": self.caller.username,
-            "written_at": made.written_at,
-            "person": made.person.username if made.person else None,
-            "role": made.role.slug if made.role else None,
-            "answers": made.answers_id,
+            "written_at": created.written_at,
+            "person": created.person.username if created.person else None,
+            "role": created.role.slug if created.role else None,
+            "answers": created.answers_id,
             "settled_at": None,
         }
-        return Response(CommentSerializer(shown).data, status=201)
+        return Response(CommentSerializer(data).data, status=201)

@@ -1,4 +1,4 @@
-"""Champion against challenger over REST."""
+"""API that compares a challenger model version with the champion."""
 
 from dataclasses import asdict
 from decimal import Decimal
@@ -23,7 +23,7 @@ _CHANGES = ["added", "changed", "removed", "unchanged"]
 
 
 class SideSerializer(serializers.Serializer[Any]):
-    """One of the two versions."""
+    """One of the two compared versions."""
 
     id = serializers.IntegerField()
     artifact = serializers.CharField()
@@ -32,7 +32,7 @@ class SideSerializer(serializers.Serializer[Any]):
 
 
 class ServingSerializer(SideSerializer):
-    """The version that serves in the environment."""
+    """The version that is deployed in the environment."""
 
     release = serializers.CharField()
     change_request = serializers.IntegerField()
@@ -40,17 +40,17 @@ class ServingSerializer(SideSerializer):
 
 
 class MeasureSerializer(serializers.Serializer[Any]):
-    """A measured value; ``value`` is null where the tool said ``NaN`` or the like."""
+    """A measurement. ``value`` is null if the tool reported a non-number such as ``NaN``."""
 
     value = serializers.FloatField(allow_null=True)
     said = serializers.CharField()
-    source = serializers.CharField()  # type: ignore[assignment]  # a field's name that the base class uses otherwise
+    source = serializers.CharField()  # type: ignore[assignment]  # shadows a base class attribute
     n = serializers.IntegerField(allow_null=True)
     dataset = serializers.CharField()
 
 
 class MetricLineSerializer(serializers.Serializer[Any]):
-    """A metric, for the whole (``slice`` is empty) or for ``attribute=value``."""
+    """A metric for the whole dataset (``slice`` is empty) or for one ``attribute=value`` slice."""
 
     metric = serializers.CharField()
     slice = serializers.CharField()
@@ -59,12 +59,12 @@ class MetricLineSerializer(serializers.Serializer[Any]):
     champion = MeasureSerializer(allow_null=True)
     difference = serializers.FloatField(allow_null=True)
     relative = serializers.FloatField(allow_null=True)
-    change = serializers.ChoiceField([str(each) for each in Change])
+    change = serializers.ChoiceField([str(kind) for kind in Change])
     on_other_data = serializers.BooleanField()
 
 
 class ValueLineSerializer(serializers.Serializer[Any]):
-    """A parameter, or a fact about the code."""
+    """A training parameter or a property of the code."""
 
     name = serializers.CharField()
     change = serializers.ChoiceField(_CHANGES)
@@ -73,13 +73,13 @@ class ValueLineSerializer(serializers.Serializer[Any]):
 
 
 class DataLineSerializer(serializers.Serializer[Any]):
-    """A data set; a strength is strong (identifies the content), weak or none.
+    """A dataset. Digest strength is `strong` (identifies the content), `weak` or `none`.
 
-    ``unknown`` means that it cannot be said; ``sentence`` says why.
+    If ``change`` is ``unknown``, ``sentence`` explains why the datasets cannot be compared.
     """
 
     name = serializers.CharField()
-    context = serializers.CharField()  # type: ignore[assignment]  # a field's name that the base class uses otherwise
+    context = serializers.CharField()  # type: ignore[assignment]  # shadows a base class attribute
     change = serializers.ChoiceField([*_CHANGES, "unknown"])
     sentence = serializers.CharField()
     old_said_by = serializers.CharField()
@@ -91,7 +91,7 @@ class DataLineSerializer(serializers.Serializer[Any]):
 
 
 class CheckSerializer(serializers.Serializer[Any]):
-    """A point of the checklist of reproducibility."""
+    """An item of the reproducibility checklist."""
 
     name = serializers.CharField()
     title = serializers.CharField()
@@ -101,7 +101,7 @@ class CheckSerializer(serializers.Serializer[Any]):
 
 
 class ComparisonSerializer(serializers.Serializer[Any]):
-    """The version under review against the one that serves; ``champion`` is null where none does."""
+    """A version compared with the deployed version. ``champion`` is null if none is deployed."""
 
     environment = serializers.CharField()
     challenger = SideSerializer()
@@ -116,8 +116,7 @@ class ComparisonSerializer(serializers.Serializer[Any]):
 
 
 def comparison_document(comparison: Comparison, environment: str) -> dict[str, Any]:
-    """Return the comparison as the API answers it."""
-    serving, ours = comparison.serving, comparison.challenger
+    serving, challenger = comparison.serving, comparison.challenger
     champion = serving and {
         **_side(serving.version),
         "release": serving.release,
@@ -126,7 +125,7 @@ def comparison_document(comparison: Comparison, environment: str) -> dict[str, A
     }
     document = {
         "environment": environment,
-        "challenger": _side(ours.version),
+        "challenger": _side(challenger.version),
         "champion": champion,
         "is_same": comparison.is_same,
         "metrics": [_metric(line) for line in comparison.metrics],
@@ -134,7 +133,7 @@ def comparison_document(comparison: Comparison, environment: str) -> dict[str, A
         "parameters": [asdict(line) for line in comparison.parameters],
         "datasets": [asdict(line) for line in comparison.data],
         "code": [asdict(line) for line in comparison.code],
-        "reproducibility": _checks(ours),
+        "reproducibility": _checks(challenger),
     }
     return dict(ComparisonSerializer(document).data)
 
@@ -144,30 +143,38 @@ class VersionComparisonView(Endpoint):
 
     @call(
         "artifact versions",
-        "Compare a model version with what serves",
+        "Compare a model version with the deployed version",
         name="artifact_version_comparison",
         answer=ComparisonSerializer,
         parameters=[
-            query("environment", str, "Default: the last of the path where another version serves.")
+            query(
+                "environment",
+                str,
+                "Defaults to the last environment in promotion order that runs a different version.",
+            )
         ],
     )
     def get(self, request: Request, pk: int) -> Response:
-        """Metrics, slices, parameters, data and code on both sides; models only."""
+        """Returns both versions' metrics, slices, parameters, datasets and code. Only for models."""
         visible = ArtifactVersion.objects.visible_to(self.caller)
         version = one(
             visible.filter(pk=pk).select_related("artifact__project"), f"no artifact version {pk}"
         )
-        asked = request.query_params.get("environment", "")
-        against = compared_in(version, asked) if is_compared(version) else None
-        if against is None or (asked and asked not in against.environment.names):
-            raise InvalidInput.of("environment", self._why(version, asked))
-        return Response(comparison_document(against.comparison, against.environment.name))
+        environment_name = request.query_params.get("environment", "")
+        result = compared_in(version, environment_name) if is_compared(version) else None
+        if result is None or (
+            environment_name and environment_name not in result.environment.names
+        ):
+            raise InvalidInput.of("environment", self._why(version, environment_name))
+        return Response(comparison_document(result.comparison, result.environment.name))
 
-    def _why(self, version: ArtifactVersion, asked: str) -> str:
+    def _why(self, version: ArtifactVersion, environment_name: str) -> str:
         if not is_compared(version):
-            return "Only versions of models are compared; this is another kind of artifact."
-        where = f"no environment {asked[:63]!r}" if asked else "no environment"
-        return f"The project has {where}."
+            return "This artifact is not a model. Only model versions can be compared."
+        problem = (
+            f"no environment {environment_name[:63]!r}" if environment_name else "no environments"
+        )
+        return f"The project has {problem}."
 
 
 def _side(version: ArtifactVersion) -> dict[str, Any]:
@@ -205,10 +212,10 @@ def _measure(measure: Measure | None) -> dict[str, Any] | None:
     }
 
 
-def _checks(known: Known) -> list[dict[str, Any]]:
-    if known.record is None:
+def _checks(details: Known) -> list[dict[str, Any]]:
+    if details.record is None:
         return []
-    return [asdict(each) for each in checklist(known.provenance, Reproducibility())]
+    return [asdict(check) for check in checklist(details.provenance, Reproducibility())]
 
 
 def _float(value: Decimal | None) -> float | None:

@@ -1,18 +1,18 @@
-"""Parts of addresses."""
+"""URL path converters for the API."""
 
 from catalog.api.strict import LARGEST_ID
 
 
 class ChangeRequestConverter:
-    """``12`` and ``CR-12`` are the same change request."""
+    """A change request number, written as ``12`` or ``CR-12``."""
 
     regex = r"(?:[Cc][Rr]-)?[0-9]{1,19}"
 
     def to_python(self, value: str) -> int:
-        """Return the number.
+        """Parse the number.
 
         Raises:
-            ValueError: no number is so large; Django answers 404.
+            ValueError: The number is too large. Django then returns 404.
         """
         number = int(value.rpartition("-")[2])
         if number > LARGEST_ID:
@@ -20,5 +20,4 @@ class ChangeRequestConverter:
         return number
 
     def to_url(self, value: int) -> str:
-        """Return the number's digits."""
         return str(value)

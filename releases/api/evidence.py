@@ -1,4 +1,4 @@
-"""Evidence: reports about artifact versions and releases."""
+"""API for evidence: reports on artifact versions and releases."""
 
 from typing import Any, Final
 
@@ -41,16 +41,18 @@ class FileSerializer(serializers.Serializer[Any]):
 
 
 class SignatureSerializer(serializers.Serializer[Any]):
-    """Who signed a report, as far as that was checked."""
+    """A verified signature on a report."""
 
-    trust = serializers.CharField(help_text="What the project calls the signer.")
-    identity = serializers.CharField(help_text="The name in the certificate; empty for a key.")
+    trust = serializers.CharField(help_text="The name of the project's trusted signer.")
+    identity = serializers.CharField(
+        help_text="The identity in the certificate. Empty for key-based signatures."
+    )
     issuer = serializers.CharField()
-    at = serializers.CharField(help_text="Empty for a key.")
+    at = serializers.CharField(help_text="The signing time. Empty for key-based signatures.")
 
 
 class ReplacedReportSerializer(serializers.Serializer[Any]):
-    """A report that no longer counts."""
+    """A report that was replaced by a later one."""
 
     id = serializers.IntegerField()
     name = serializers.CharField()
@@ -60,12 +62,12 @@ class ReplacedReportSerializer(serializers.Serializer[Any]):
 
 
 class EvidenceSerializer(serializers.Serializer[Any]):
-    """A report: the hash of its bytes, and the facts that gates read from it."""
+    """A report with its hash and the facts that gates evaluate."""
 
     id = serializers.IntegerField()
     kind = serializers.CharField()
     name = serializers.CharField(
-        help_text="Which check it is the result of. Of each name the newest report counts."
+        help_text="The name of the check. Gates use the latest report with each name."
     )
     artifact_version = serializers.IntegerField(source="artifact_version_id", allow_null=True)
     release = serializers.IntegerField(source="release_id", allow_null=True)
@@ -73,7 +75,7 @@ class EvidenceSerializer(serializers.Serializer[Any]):
     sha256 = serializers.CharField()
     size = serializers.IntegerField(help_text="In bytes.")
     files = FileSerializer(
-        many=True, help_text="Where several were sent; the report's bytes are their ZIP then."
+        many=True, help_text="The files of a multi-file report, which is stored as a ZIP archive."
     )
     outcome = serializers.ChoiceField([str(outcome) for outcome in EvidenceOutcome])
     summary = serializers.CharField()
@@ -81,7 +83,7 @@ class EvidenceSerializer(serializers.Serializer[Any]):
     signed_by = SignatureSerializer(
         source="signatures",
         many=True,
-        help_text="Trusted signers, as checked when it came; `evidence.signed_by` for gates.",
+        help_text="Trusted signers, verified at upload. Gates read them as `evidence.signed_by`.",
     )
     parser_version = serializers.CharField()
     valid_until = serializers.DateTimeField(allow_null=True)
@@ -93,7 +95,7 @@ class EvidenceSerializer(serializers.Serializer[Any]):
     replaced_by = serializers.IntegerField(
         source="replaced_by_id",
         allow_null=True,
-        help_text="The later report that counts instead; null while this one counts.",
+        help_text="The ID of the report that replaced this one, or null if this one is current.",
     )
     replaces = ReplacedReportSerializer(
         many=True, help_text="The earlier reports that this one replaced."
@@ -106,29 +108,33 @@ _FILE: Final = {"type": "string", "format": "binary"}
 
 @extend_schema_field({"oneOf": [_FILE, {"type": "array", "items": _FILE}]})
 class Files(serializers.ListField):
-    """One file or several of the same name."""
+    """One or more files sent under the same field name."""
 
     child = serializers.FileField(allow_empty_file=True)
 
 
 class NewEvidenceSerializer(StrictSerializer):
-    """A report to add: as multipart with a ``file``, or as JSON with a ``document``."""
+    """A report to upload: multipart with a ``file``, or JSON with a ``document``."""
 
     kind = Text(
         max_length=40,
         required=False,
         allow_blank=True,
-        help_text="Such as junit, coverage or sarif. Found out where it is left out; the answer says it.",
+        help_text="For example junit, coverage or sarif. Detected automatically if omitted.",
     )
     name = Text(
         max_length=LONGEST_NAME,
         required=False,
         allow_blank=True,
-        help_text="The job or check, such as unit or unit 2/4; it replaces the earlier report of that name "
-        "unless that is of another tool or subject. Default: what the report says of its suite or tool.",
+        help_text=(
+            "The job or check, such as unit or unit 2/4. Replaces an earlier report with this "
+            "name unless its tool or subject differs. Defaults to the suite or tool name in the "
+            "report."
+        ),
     )
     file = Files(
-        required=False, help_text="The report. Several parts of this name are one report together."
+        required=False,
+        help_text="The report. Repeat this part to combine several files into one report.",
     )
     document = serializers.JSONField(required=False)
     valid_until = Moment(required=False, allow_null=True)
@@ -142,33 +148,34 @@ class NewEvidenceSerializer(StrictSerializer):
         max_length=MAX_PATH_LENGTH,
         required=False,
         allow_blank=True,
-        help_text="Where you have the file. Of several matching reports, the one from this path is replaced.",
+        help_text=(
+            "The file's path on the client. If several earlier reports match, the one with this "
+            "path is replaced."
+        ),
     )
     replaces = serializers.ListField(
         child=serializers.IntegerField(),
         required=False,
         max_length=MOST_COUNTING,
-        help_text="Ids of reports of the same kind to withdraw, whatever their tool and subject.",
+        help_text="IDs of reports of the same kind to replace, regardless of their tool and subject.",
     )
 
     def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:
-        """Refuse both, and neither."""
+        """Require exactly one of ``file`` and ``document``."""
         if ("file" in attrs) == ("document" in attrs):
             raise serializers.ValidationError(
-                {"file": ["Send either a multipart file or, as JSON, a document."]}
+                {"file": ["Send either a multipart `file` or a JSON `document`."]}
             )
         return attrs
 
 
 class EvidenceFilter(filters.FilterSet):
-    """Which reports."""
-
-    outcome = filters.ChoiceFilter(choices=[(str(word), str(word)) for word in EvidenceOutcome])
+    outcome = filters.ChoiceFilter(choices=[(str(value), str(value)) for value in EvidenceOutcome])
 
     counts = filters.BooleanFilter(
         field_name="replaced_by",
         lookup_expr="isnull",
-        label="Whether it counts, or a later one does.",
+        label="True for current reports, false for replaced ones.",
     )
 
     class Meta:
@@ -177,7 +184,7 @@ class EvidenceFilter(filters.FilterSet):
 
 
 class EvidenceOf(Endpoint):
-    """The evidence about one thing."""
+    """Base class for endpoints that list and upload evidence."""
 
     queryset = Evidence.objects.none()
     filterset_class = EvidenceFilter
@@ -185,23 +192,22 @@ class EvidenceOf(Endpoint):
     required_scope = Scope.ARTIFACTS
 
     def page(self, rows: EvidenceQuerySet) -> Response:
-        """Answer with a page of it."""
         return self.listed(rows.with_replaced().select_related("added_by"), EvidenceSerializer)
 
-    def add(self, about: ArtifactVersion | Release) -> Response:
-        """Add the report in the body."""
+    def add(self, subject: ArtifactVersion | Release) -> Response:
+        """Add the report in the request body."""
         fields = self.body(NewEvidenceSerializer)
         first, *others = files_of(fields)
-        is_client = self.request.headers.get("User-Agent") == _CLIENT
+        is_cli = self.request.headers.get("User-Agent") == _CLIENT
         upload = Upload(
             path=fields.get("path", ""),
             sent_with=frozenset(fields.get("sent_with", "").split()),
-            from_old_client=is_client and "sent_with" not in fields,
+            from_old_client=is_cli and "sent_with" not in fields,
             replaces=fields.get("replaces", ()),
         )
         try:
             evidence = add_evidence(
-                about,
+                subject,
                 kind=fields.get("kind", ""),
                 stream=first.stream,
                 file_name=first.name,
@@ -211,9 +217,11 @@ class EvidenceOf(Endpoint):
                 upload=upload,
                 by=self.caller,
             )
-        except EvidenceRefused as refusal:
-            if "document" in fields and "file" in refusal.fields:
-                refusal.fields["document"] = refusal.fields.pop("file")  # as its sender calls it
+        except EvidenceRefused as error:
+            if "document" in fields and "file" in error.fields:
+                error.fields["document"] = error.fields.pop(
+                    "file"
+                )  # report the error on the field that the client sent
             raise
         added = Evidence.objects.with_replaced().select_related("added_by").get(pk=evidence.pk)
         return Response(EvidenceSerializer(added).data, status=201)
@@ -224,17 +232,20 @@ class VersionEvidenceView(EvidenceOf):
 
     @call(
         "evidence",
-        "List the evidence about an artifact version",
+        "List an artifact version's evidence",
         name="artifact_version_evidence_list",
         answer=EvidenceSerializer(many=True),
     )
     def get(self, request: Request, pk: int) -> Response:
-        """Newest first; the newest of each name counts, and gates read all names of a kind together."""
+        """Sorted newest first.
+
+        Gates evaluate the latest report of each name, combining all names of a kind.
+        """
         return self.page(Evidence.objects.about_content([self._about(pk).pk]))
 
     @call(
         "evidence",
-        "Add evidence about an artifact version",
+        "Upload evidence for an artifact version",
         name="artifact_version_evidence_add",
         body=NewEvidenceSerializer,
         answer=EvidenceSerializer,
@@ -242,7 +253,7 @@ class VersionEvidenceView(EvidenceOf):
         scope=Scope.ARTIFACTS,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Needs ``add_evidence`` in its project. Open change requests are evaluated again by themselves."""
+        """Requires ``add_evidence`` in the project. Open change requests are re-evaluated automatically."""
         return self.add(self._about(pk))
 
     def _about(self, pk: int) -> ArtifactVersion:
@@ -257,17 +268,20 @@ class ReleaseEvidenceView(EvidenceOf):
 
     @call(
         "evidence",
-        "List the evidence about a release",
+        "List a release's evidence",
         name="release_evidence_list",
         answer=EvidenceSerializer(many=True),
     )
     def get(self, request: Request, pk: int) -> Response:
-        """Newest first; the newest of each name counts, and gates read all names of a kind together."""
+        """Sorted newest first.
+
+        Gates evaluate the latest report of each name, combining all names of a kind.
+        """
         return self.page(Evidence.objects.filter(release=self._about(pk)))
 
     @call(
         "evidence",
-        "Add evidence about a release",
+        "Upload evidence for a release",
         name="release_evidence_add",
         body=NewEvidenceSerializer,
         answer=EvidenceSerializer,
@@ -275,7 +289,7 @@ class ReleaseEvidenceView(EvidenceOf):
         scope=Scope.ARTIFACTS,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Needs ``add_evidence`` in its project. Open change requests are evaluated again by themselves."""
+        """Requires ``add_evidence`` in the project. Open change requests are re-evaluated automatically."""
         return self.add(self._about(pk))
 
     def _about(self, pk: int) -> Release:
@@ -286,9 +300,9 @@ class ReleaseEvidenceView(EvidenceOf):
 class EvidenceView(Endpoint):
     """``evidence/{id}/``."""
 
-    @call("evidence", "Read a report's facts", name="evidence_read", answer=EvidenceSerializer)
+    @call("evidence", "Get a report", name="evidence_read", answer=EvidenceSerializer)
     def get(self, request: Request, pk: int) -> Response:
-        """By its id."""
+        """Returns the report's metadata and parsed facts."""
         visible = (
             Evidence.objects.visible_to(self.caller).with_replaced().select_related("added_by")
         )
@@ -300,19 +314,20 @@ class RawEvidenceView(Endpoint):
 
     @extend_schema(
         tags=["evidence"],
-        summary="Download a report's bytes",
+        summary="Download a report",
         operation_id="evidence_download",
         responses={(200, "application/octet-stream"): OpenApiTypes.BINARY},
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request, pk: int) -> HttpResponse | FileResponse:
-        """As they came. The ETag is their SHA-256."""
+        """Returns the original upload. The ETag is its SHA-256 hash."""
         visible = Evidence.objects.visible_to(self.caller)
         evidence = one(visible.filter(pk=pk), f"no evidence {pk}")
         etag = f'"{evidence.sha256}"'
         if etag in request.headers.get("If-None-Match", ""):
             return HttpResponseNotModified(headers={"ETag": etag})
-        # Always a download of no type: what somebody uploaded must never run as a page of this site.
+        # Always send an untyped attachment, so that browsers never run an upload as a page of this
+        # site.
         return FileResponse(
             open_report(evidence),
             as_attachment=True,

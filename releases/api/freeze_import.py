@@ -60,7 +60,7 @@ class SkippedEventSerializer(serializers.Serializer[Any]):
 
 
 class FreezeImportResultSerializer(serializers.Serializer[Any]):
-    """What the import did."""
+    """The result of an import."""
 
     created = ImportedFreezeSerializer(many=True)
     updated = ImportedFreezeSerializer(many=True)
@@ -84,7 +84,7 @@ class FreezeImportView(PeriodEndpoint):
         scope=Scope.CHANGES,
     )
     def post(self, request: Request) -> Response:
-        """Events are matched by UID and scope. Needs the same permission as setting a freeze there."""
+        """Events are matched by UID and scope. Requires the same permission as creating a freeze."""
         fields = self._with_projects(self.body(FreezeImportSerializer))
         file = fields.pop("file", None)
         content = file.read(LARGEST + 1) if file else fields.pop("calendar").encode()

@@ -1,4 +1,4 @@
-"""Freezes."""
+"""API for freezes."""
 
 from rest_framework import serializers
 from rest_framework.request import Request
@@ -18,16 +18,17 @@ from releases.models import PeriodKind, UnderWay
 
 
 class FreezeSerializer(PeriodSerializer):
-    """A freeze: no change begins there while it lasts."""
+    """A freeze. No deployments start in its scope while it is active."""
 
     allows = serializers.ListField(child=serializers.ChoiceField(list(map(str, LET_THROUGH))))
     under_way = serializers.ChoiceField(
-        UnderWay.choices, help_text="What becomes of a change that has begun when it begins."
+        UnderWay.choices,
+        help_text="What happens to deployments that are in progress when the freeze starts.",
     )
 
 
 class NewFreezeSerializer(NewPeriodSerializer):
-    """A freeze to set; without ``ends_at`` it lasts until it is lifted."""
+    """A freeze to create. Without ``ends_at``, it lasts until it is removed."""
 
     allows = serializers.ListField(child=Choice(list(map(str, LET_THROUGH))), required=False)
     under_way = Choice(UnderWay.choices, required=False)
@@ -40,12 +41,12 @@ class FreezesView(PeriodEndpoint):
 
     @call("calendar", "List freezes", name="freezes_list", answer=FreezeSerializer(many=True))
     def get(self, request: Request) -> Response:
-        """Those about projects that you see, newest first; lifted ones too, unless ``standing=true``."""
+        """Covers the projects you can view, newest first. Use ``standing=true`` to omit removed freezes."""
         return self.listed(self.visible(), self.shape)
 
     @call(
         "calendar",
-        "Set a freeze",
+        "Create a freeze",
         name="freezes_set",
         body=NewFreezeSerializer,
         answer=FreezeSerializer,
@@ -53,7 +54,7 @@ class FreezesView(PeriodEndpoint):
         scope=Scope.CHANGES,
     )
     def post(self, request: Request) -> Response:
-        """Needs ``manage_calendar`` in each project; without projects, ``manage_whole_calendar``."""
+        """Requires ``manage_calendar`` in each project, or ``manage_whole_calendar`` if none are given."""
         return self.made()
 
 
@@ -62,21 +63,21 @@ class FreezeView(PeriodEndpoint):
 
     kind, shape, asked = PeriodKind.FREEZE, FreezeSerializer, NewFreezeSerializer
 
-    @call("calendar", "Read a freeze", name="freezes_read", answer=FreezeSerializer)
+    @call("calendar", "Get a freeze", name="freezes_read", answer=FreezeSerializer)
     def get(self, request: Request, pk: int) -> Response:
-        """With the reason."""
+        """Returns the freeze and its reason."""
         return Response(self.shape(self.found(pk)).data)
 
     @call(
         "calendar",
-        "Change a freeze",
+        "Update a freeze",
         name="freezes_change",
         body=NewFreezeSerializer,
         answer=FreezeSerializer,
         scope=Scope.CHANGES,
     )
     def patch(self, request: Request, pk: int) -> Response:
-        """What is not named stays. Needs what it takes to set it."""
+        """Omitted fields keep their values. Requires the same permission as creating the freeze."""
         return self.changed(pk)
 
 
@@ -87,12 +88,12 @@ class LiftFreezeView(PeriodEndpoint):
 
     @call(
         "calendar",
-        "Lift a freeze",
+        "Remove a freeze",
         name="freezes_lift",
         body=LiftPeriodSerializer,
         answer=FreezeSerializer,
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """For good; what waited for it goes on."""
+        """Removal is permanent. Changes that were waiting for the freeze continue."""
         return self.lifted(pk)

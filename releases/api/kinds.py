@@ -1,4 +1,4 @@
-"""Kinds of evidence: which there are, and those that are made here."""
+"""API to list evidence kinds and define custom ones."""
 
 from typing import Any
 
@@ -16,27 +16,27 @@ from releases.models import CustomKind
 
 
 class KindSerializer(serializers.Serializer[Any]):
-    """What reports of a kind are about, and what gates read of them."""
+    """An evidence kind and the facts that it provides to gates."""
 
-    name = serializers.CharField(source="kind", help_text="`kind` of a report.")
+    name = serializers.CharField(source="kind", help_text="The value of a report's `kind` field.")
     title = serializers.CharField()
     help = serializers.CharField(source="hint")
-    version = serializers.CharField(help_text="Of what reads it.")
+    version = serializers.CharField(help_text="The parser version.")
     facts = serializers.DictField(
         child=serializers.CharField(),
-        help_text="Name → what it is. Empty where every report has names of its own.",
+        help_text="Descriptions by fact name. Empty if the fact names vary by report.",
     )
 
 
 class NewKindSerializer(StrictSerializer):
-    """A definition `gatehouse.kind/v1`, and reports with which it is tried."""
+    """A `gatehouse.kind/v1` definition and example reports to test it with."""
 
     definition = serializers.JSONField()
     examples = serializers.ListField(
         child=serializers.CharField(max_length=100_000, trim_whitespace=False),
         min_length=1,
         max_length=5,
-        help_text="Reports as text; each has to be one of the kind.",
+        help_text="Example reports as text. Each must match the definition.",
     )
 
 
@@ -50,17 +50,17 @@ class KindsView(Endpoint):
 
     @call(
         "evidence",
-        "List the kinds of evidence",
+        "List evidence kinds",
         name="evidence_kinds_list",
         answer=KindSerializer(many=True),
     )
     def get(self, request: Request) -> Response:
-        """All of them, with the facts that gates read."""
+        """Returns built-in and custom kinds with the facts that gates can use."""
         return Response(KindSerializer(every_kind(), many=True).data)
 
     @call(
         "evidence",
-        "Make a kind of evidence, or its next version",
+        "Create or update a custom evidence kind",
         name="evidence_kinds_save",
         body=NewKindSerializer,
         answer=KindSerializer,
@@ -68,7 +68,7 @@ class KindsView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
-        """Needs ``edit_policies``. It is tried with the examples before it is saved."""
-        made = save_kind(**self.body(NewKindSerializer), by=self.caller)
-        saved = next(each for each in custom_kinds() if each.kind == made.name)
+        """Requires ``edit_policies``. The definition is tested on the examples and saved as a new version."""
+        custom_kind = save_kind(**self.body(NewKindSerializer), by=self.caller)
+        saved = next(parser for parser in custom_kinds() if parser.kind == custom_kind.name)
         return Response(KindSerializer(saved).data, status=201)

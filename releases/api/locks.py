@@ -1,4 +1,4 @@
-"""Locks of environments."""
+"""API for environment locks."""
 
 from typing import Any
 
@@ -15,23 +15,25 @@ from releases.actions.unlock_environment import unlock_environment
 
 
 class LockSerializer(serializers.Serializer[Any]):
-    """An environment that somebody holds."""
+    """A lock on an environment."""
 
     reason = serializers.CharField()
     locked_by = serializers.CharField(source="locked_by.username")
     locked_at = serializers.DateTimeField()
-    until = serializers.DateTimeField(allow_null=True, help_text="Null: until somebody unlocks it.")
+    until = serializers.DateTimeField(
+        allow_null=True, help_text="Null if the lock lasts until it is removed."
+    )
 
 
 class NewLockSerializer(StrictSerializer):
-    """Why, and until when."""
+    """The reason for a lock and its optional end time."""
 
     reason = Text(max_length=2000)
     until = Moment(required=False, allow_null=True)
 
 
 class UnlockSerializer(StrictSerializer):
-    """Why, if that is worth a word."""
+    """An optional reason for unlocking."""
 
     reason = Text(max_length=2000, required=False, allow_blank=True)
 
@@ -50,7 +52,7 @@ class LockView(Endpoint):
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, slug: str, name: str) -> Response:
-        """Nothing begins there until it is unlocked. Needs ``deploy_to_environment``."""
+        """No deployments start until the environment is unlocked. Requires ``deploy_to_environment``."""
         environment = self.environment(slug, name)
         lock = lock_environment(environment, **self.body(NewLockSerializer), by=self.caller)
         return Response(LockSerializer(lock).data)
@@ -70,7 +72,7 @@ class UnlockView(Endpoint):
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, slug: str, name: str) -> Response:
-        """Whoever locked it. Answers with the lock that held."""
+        """Removes the lock, regardless of who created it, and returns the removed lock."""
         environment = self.environment(slug, name)
         lock = unlock_environment(environment, **self.body(UnlockSerializer), by=self.caller)
         return Response(LockSerializer(lock).data)

@@ -1,4 +1,4 @@
-"""What the addresses of freezes and of change windows have in common."""
+"""Shared serializers and base endpoint for freezes and change windows."""
 
 from typing import Any, ClassVar
 
@@ -25,10 +25,11 @@ class PeriodSerializer(serializers.Serializer[Any]):
     reason = serializers.CharField()
     starts_at = serializers.DateTimeField()
     ends_at = serializers.DateTimeField(
-        allow_null=True, help_text="Of the first time, if it recurs; null: until it is lifted."
+        allow_null=True,
+        help_text="The end of the first occurrence. Null if it lasts until it is removed.",
     )
-    recurrence = serializers.CharField(help_text="An RRULE of RFC 5545, or empty.")
-    time_zone = serializers.CharField(help_text="By whose clocks it recurs.")
+    recurrence = serializers.CharField(help_text="An RFC 5545 RRULE, or an empty string.")
+    time_zone = serializers.CharField(help_text="The time zone in which the schedule repeats.")
     projects = serializers.ListField(child=serializers.CharField())
     tiers = serializers.ListField(child=serializers.ChoiceField(Tier.choices))
     environments = serializers.ListField(
@@ -42,7 +43,7 @@ class PeriodSerializer(serializers.Serializer[Any]):
 
 
 class NewPeriodSerializer(StrictSerializer):
-    """What is asked of both."""
+    """The fields shared by new freezes and change windows."""
 
     name = Text(max_length=100)
     reason = Text(max_length=2000)
@@ -56,22 +57,20 @@ class NewPeriodSerializer(StrictSerializer):
 
 
 class LiftPeriodSerializer(StrictSerializer):
-    """Why it is not needed any more."""
+    """The reason for removing a freeze or change window."""
 
     reason = Text(max_length=2000)
     together = serializers.BooleanField(
-        required=False, help_text="With all that came from the same calendar in one import."
+        required=False, help_text="Also remove the other freezes from the same calendar import."
     )
 
 
 class PeriodFilter(filters.FilterSet):
-    """Which freezes or change windows."""
-
     standing = filters.BooleanFilter("lifted_at", lookup_expr="isnull")
 
 
 class PeriodEndpoint(Endpoint):
-    """What the addresses of both have in common."""
+    """Base class for freeze and change window endpoints."""
 
     queryset = Period.objects.none()
     filterset_class = PeriodFilter
@@ -81,31 +80,25 @@ class PeriodEndpoint(Endpoint):
     asked: ClassVar[type[NewPeriodSerializer]]
 
     def visible(self) -> Any:
-        """Return those that the caller may see."""
         return Period.objects.as_seen_by(self.caller).filter(kind=self.kind)
 
     def found(self, pk: int) -> Period:
-        """Return the one that the address names."""
         period: Period = one(self.visible().filter(pk=pk), f"no {self.kind.label.lower()} {pk}")
         return period
 
     def answer_with(self, period: Period, status: int = 200) -> Response:
-        """Answer with it as it stands now."""
         return Response(self.shape(self.found(period.pk)).data, status=status)
 
     def made(self) -> Response:
-        """Set what the body says."""
         fields = self._with_projects(self.body(self.asked))
         return self.answer_with(set_period(self.kind, **fields, by=self.caller), status=201)
 
     def changed(self, pk: int) -> Response:
-        """Change what the body names."""
         period = self.found(pk)
         fields = self._with_projects(self.body(self.asked, partial=True))
         return self.answer_with(change_period(period, **fields, by=self.caller))
 
     def lifted(self, pk: int) -> Response:
-        """Lift it."""
         return self.answer_with(
             lift_period(self.found(pk), **self.body(LiftPeriodSerializer), by=self.caller)
         )
@@ -114,10 +107,11 @@ class PeriodEndpoint(Endpoint):
         if "projects" not in fields:
             return fields
         slugs = set(fields["projects"])
-        found = list(Project.objects.visible_to(self.caller).filter(slug__in=slugs))
-        missing = sorted(slugs - {project.slug for project in found})
+        projects = list(Project.objects.visible_to(self.caller).filter(slug__in=slugs))
+        missing = sorted(slugs - {project.slug for project in projects})
         if missing:
             raise InvalidInput.of(
-                "projects", f"There is no project {missing[0]!r:.80} that you may see."
+                "projects",
+                f"Project {missing[0]!r:.80} does not exist, or you do not have permission to view it.",
             )
-        return {**fields, "projects": found}
+        return {**fields, "projects": projects}

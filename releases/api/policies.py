@@ -1,4 +1,4 @@
-"""Policies and their versions, and which one is in force where."""
+"""API for policies, their versions and their activation in environments."""
 
 from typing import Any
 
@@ -21,7 +21,7 @@ from releases.models import Policy, PolicyActivation, PolicyVersion
 
 
 class PolicySerializer(serializers.Serializer[Any]):
-    """A named line of versions, shared by all projects."""
+    """A named, versioned policy that is shared by all projects."""
 
     name = serializers.CharField()
     title = serializers.CharField()
@@ -30,7 +30,7 @@ class PolicySerializer(serializers.Serializer[Any]):
 
 
 class PolicyVersionSummarySerializer(serializers.Serializer[Any]):
-    """A version in a list."""
+    """A policy version without its document."""
 
     policy = serializers.CharField(source="policy.name")
     version = serializers.IntegerField(source="number")
@@ -45,13 +45,13 @@ class PolicyVersionSummarySerializer(serializers.Serializer[Any]):
 
 
 class PolicyVersionSerializer(PolicyVersionSummarySerializer):
-    """A version with its document."""
+    """A policy version with its document."""
 
     document = serializers.DictField()
 
 
 class ActivationSerializer(serializers.Serializer[Any]):
-    """The policy in force in an environment."""
+    """The active policy of an environment."""
 
     environment = serializers.CharField(source="environment.name")
     policy = serializers.CharField(source="policy_version.policy.name")
@@ -69,23 +69,19 @@ class NewPolicySerializer(StrictSerializer):
 
 
 class WantedPolicySerializer(StrictSerializer):
-    """A published version, by the policy's name and the version's number."""
+    """A published policy version, identified by policy name and version number."""
 
     policy = Text(max_length=63)
     version = Whole(max_value=2**31 - 1)
 
 
 class PolicyFilter(filters.FilterSet):
-    """Which policies."""
-
     class Meta:
         model = Policy
         fields = ["name"]
 
 
 class PolicyVersionFilter(filters.FilterSet):
-    """Which versions."""
-
     class Meta:
         model = PolicyVersion
         fields = ["state", "digest"]
@@ -98,9 +94,9 @@ class PoliciesView(Endpoint):
     filterset_class = PolicyFilter
     required_scope = Scope.ADMIN
 
-    @call("policies", "List the policies", name="policies_list", answer=PolicySerializer(many=True))
+    @call("policies", "List policies", name="policies_list", answer=PolicySerializer(many=True))
     def get(self, request: Request) -> Response:
-        """Policies are shared by all projects, so everybody sees them."""
+        """Policies are shared by all projects and visible to every user."""
         return self.listed(Policy.objects.select_related("created_by"), PolicySerializer)
 
     @call(
@@ -113,7 +109,7 @@ class PoliciesView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
-        """Needs the portal permission ``edit_policies``."""
+        """Requires the global permission ``edit_policies``."""
         policy = create_policy(**self.body(NewPolicySerializer), by=self.caller)
         return Response(PolicySerializer(policy).data, status=201)
 
@@ -121,9 +117,9 @@ class PoliciesView(Endpoint):
 class PolicyView(Endpoint):
     """``policies/{name}/``."""
 
-    @call("policies", "Read a policy", name="policies_read", answer=PolicySerializer)
+    @call("policies", "Get a policy", name="policies_read", answer=PolicySerializer)
     def get(self, request: Request, name: str) -> Response:
-        """Its documents are in its versions."""
+        """Returns the policy's metadata. The documents belong to its versions."""
         return Response(PolicySerializer(_policy(name)).data)
 
 
@@ -141,7 +137,7 @@ class PolicyVersionsView(Endpoint):
         answer=PolicyVersionSummarySerializer(many=True),
     )
     def get(self, request: Request, name: str) -> Response:
-        """Newest first, without their documents."""
+        """Sorted newest first. Documents are omitted."""
         rows = _policy(name).versions.select_related("policy", "created_by", "published_by")
         return self.listed(rows.defer("document"), PolicyVersionSummarySerializer)
 
@@ -155,7 +151,10 @@ class PolicyVersionsView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, name: str) -> Response:
-        """Needs ``edit_policies``. The body is the document, or ``{"document": …}``. A draft is replaced."""
+        """Requires ``edit_policies``.
+
+        Send the document or ``{"document": …}``. Replaces any existing draft.
+        """
         policy = _policy(name)
         version = save_policy_version(policy, document=_document(request.data), by=self.caller)
         return Response(PolicyVersionSerializer(version).data, status=201)
@@ -166,12 +165,12 @@ class PolicyVersionView(Endpoint):
 
     @call(
         "policies",
-        "Read a version of a policy",
+        "Get a policy version",
         name="policy_versions_read",
         answer=PolicyVersionSerializer,
     )
     def get(self, request: Request, name: str, number: int) -> Response:
-        """With its document."""
+        """Includes the policy document."""
         return Response(PolicyVersionSerializer(_version(name, number)).data)
 
 
@@ -182,13 +181,13 @@ class PublishPolicyView(Endpoint):
 
     @call(
         "policies",
-        "Publish a version",
+        "Publish a policy version",
         name="policy_versions_publish",
         answer=PolicyVersionSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, name: str, number: int) -> Response:
-        """Needs ``edit_policies``. It never changes again; it is in force nowhere yet."""
+        """Requires ``edit_policies``. Makes the version immutable but does not activate it."""
         version = publish_policy(_version(name, number), by=self.caller)
         return Response(PolicyVersionSerializer(version).data)
 
@@ -200,32 +199,34 @@ class EnvironmentPolicyView(Endpoint):
 
     @call(
         "policies",
-        "Read which policy is in force in an environment",
+        "Get an environment's active policy",
         name="environment_policy_read",
         answer=ActivationSerializer,
     )
     def get(self, request: Request, slug: str, name: str) -> Response:
-        """Answer 404 when none is."""
+        """Returns 404 if no policy is active."""
         environment = self.environment(slug, name)
         rows = PolicyActivation.objects.filter(environment=environment, ended_at=None)
-        found = rows.select_related("environment", "policy_version__policy", "activated_by").first()
-        if found is None:
-            raise NotFound(f"No policy is in force in {slug}/{name}.")
-        return Response(ActivationSerializer(found).data)
+        activation = rows.select_related(
+            "environment", "policy_version__policy", "activated_by"
+        ).first()
+        if activation is None:
+            raise NotFound(f"No policy is active in {slug}/{name}.")
+        return Response(ActivationSerializer(activation).data)
 
     @call(
         "policies",
-        "Put a published version in force in an environment",
+        "Activate a policy version in an environment",
         name="environment_policy_activate",
         body=WantedPolicySerializer,
         answer=ActivationSerializer,
         scope=Scope.ADMIN,
     )
     def put(self, request: Request, slug: str, name: str) -> Response:
-        """Needs ``activate_policy`` there. Open change requests are evaluated against it."""
+        """Requires ``activate_policy`` in the environment. Open change requests are re-evaluated."""
         environment = self.environment(slug, name)
-        wanted = self.body(WantedPolicySerializer)
-        version = find_version(wanted["policy"], wanted["version"])
+        params = self.body(WantedPolicySerializer)
+        version = find_version(params["policy"], params["version"])
         return Response(
             ActivationSerializer(activate_policy(environment, version, by=self.caller)).data
         )
@@ -241,7 +242,7 @@ def find_version(policy: str, number: int) -> PolicyVersion:
     version = versions.filter(number=number).select_related("policy").first()
     if version is None:
         field, value = ("version", number) if versions.exists() else ("policy", policy)
-        raise InvalidInput.of(field, f"There is no {field} {value!r:.80}.")
+        raise InvalidInput.of(field, f"The {field} {value!r:.80} does not exist.")
     return version
 
 
@@ -253,11 +254,11 @@ def _policy(name: str) -> Policy:
 def _version(name: str, number: int) -> PolicyVersion:
     rows = PolicyVersion.objects.filter(policy__name=name, number=number)
     related = rows.select_related("policy", "created_by", "published_by")
-    return one(related, f"no version {number} of a policy {name}")
+    return one(related, f"no version {number} of policy {name}")
 
 
 def _document(body: Any) -> Any:
-    """Return the document: the body, or what the body holds under that name alone."""
+    """Return the policy document, unwrapping a ``{"document": …}`` body."""
     if isinstance(body, dict) and list(body) == ["document"]:
         return body["document"]
     return body

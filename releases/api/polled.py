@@ -1,4 +1,4 @@
-"""Change requests and their verdicts, each by one hand-written statement: they are read all the time."""
+"""Hand-written SQL queries for a change request and its verdict, which clients poll frequently."""
 
 from datetime import datetime
 from functools import cache
@@ -37,7 +37,7 @@ _IN_UTC: Final = """to_char({} AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z
 
 _DOCUMENT: Final = (Path(__file__).parent / "change_request.sql").read_text(encoding="utf-8")
 
-# What explains the state is looked up only in the states that it explains.
+# Each detail is looked up only in the states where it is relevant.
 _STANDING: Final = f"""
 SELECT cr.state, cr.blocking, cr.rules, cr.held_by,
     CASE WHEN cr.state = 'rejected' THEN (
@@ -56,7 +56,7 @@ WHERE cr.number = %(number)s AND {project_is_visible_sql("cr.project_id")}
 
 
 class Standing(NamedTuple):
-    """What a verdict is made of."""
+    """The columns from which a verdict is built."""
 
     state: str
     blocking: Any
@@ -72,27 +72,27 @@ def document_of(number: int, *, caller: User) -> str:
     """Return the change request as JSON.
 
     Raises:
-        NotFound: there is none, or the caller may not see its project.
+        NotFound: The request does not exist or the caller cannot view its project.
     """
     return str(_row(_document(ChangeRequest.ASKED), number, caller)[0])
 
 
 def standing_of(number: int, *, caller: User) -> Standing:
-    """Return what the verdict is made of.
+    """Return the data for a verdict.
 
     Raises:
-        NotFound: there is none, or the caller may not see its project.
+        NotFound: The request does not exist or the caller cannot view its project.
     """
     return Standing(*_row(_STANDING, number, caller))
 
 
 @cache
-def _document(asked: tuple[str, ...]) -> str:
-    """Return the statement that shows, among the rest, what the requester filled in."""
+def _document(field_names: tuple[str, ...]) -> str:
+    """Build the query for a change request, including the given requester fields."""
     return _DOCUMENT.format(
         visible=project_is_visible_sql("cr.project_id"),
         blocker=BLOCKER,
-        asked=", ".join(f"'{name}', {_column(name)}" for name in asked),
+        asked=", ".join(f"'{name}', {_column(name)}" for name in field_names),
         **{name: _IN_UTC.format(column) for name, column in _TIMES.items()},
     )
 
@@ -103,8 +103,10 @@ def _column(name: str) -> str:
     return _IN_UTC.format(column) if is_time else column
 
 
-def _row(statement: str, number: int, caller: User) -> tuple[Any, ...]:
-    rows = rows_of(statement, visibility_parameters(caller) | {"number": number})
+def _row(sql: str, number: int, caller: User) -> tuple[Any, ...]:
+    rows = rows_of(sql, visibility_parameters(caller) | {"number": number})
     if not rows:
-        raise NotFound(f"There is no change request CR-{number} that you may see.")
+        raise NotFound(
+            f"Change request CR-{number} does not exist, or you do not have permission to view it."
+        )
     return rows[0]

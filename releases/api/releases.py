@@ -1,4 +1,4 @@
-"""Releases: sealed sets of artifact versions."""
+"""API for releases, which are immutable sets of artifact versions."""
 
 from typing import Any
 
@@ -17,7 +17,7 @@ from releases.models import Release, ReleaseItem
 
 
 class ReleaseItemSerializer(serializers.Serializer[Any]):
-    """An artifact version in a release; ``id`` is the version's."""
+    """An artifact version in a release. ``id`` is the ID of the artifact version."""
 
     id = serializers.IntegerField(source="artifact_version_id")
     artifact = serializers.CharField(source="artifact_version.artifact.name")
@@ -37,18 +37,18 @@ class ReleaseSummarySerializer(serializers.Serializer[Any]):
     sealed_by = serializers.CharField(source="sealed_by.username")
     sealed_at = serializers.DateTimeField()
     barred = serializers.BooleanField(
-        help_text="It, or something in it, was found to be bad; `bars/` says why."
+        help_text="Whether the release or one of its artifacts is quarantined. See `bars/` for the reason."
     )
 
 
 class ReleaseSerializer(ReleaseSummarySerializer):
-    """A release; the same content has the same digest."""
+    """A release. Releases with the same content have the same digest."""
 
     notes = serializers.CharField()
     items = serializers.SerializerMethodField()
 
     def get_items(self, release: Release) -> list[dict[str, Any]]:
-        """Return what is in it, by artifact name; one query."""
+        """Return the items sorted by artifact name, in one query."""
         rows = ReleaseItem.objects.filter(release=release).select_related(
             "artifact_version__artifact"
         )
@@ -57,7 +57,7 @@ class ReleaseSerializer(ReleaseSummarySerializer):
 
 
 class NewReleaseSerializer(StrictSerializer):
-    """A release to seal: artifact versions of the project by their ids, each artifact once."""
+    """A release to create from the IDs of the project's artifact versions, at most one per artifact."""
 
     version = Text(max_length=128)
     artifact_versions = serializers.ListField(child=Whole(), max_length=MAX_ITEMS)
@@ -65,8 +65,6 @@ class NewReleaseSerializer(StrictSerializer):
 
 
 class ReleaseFilter(filters.FilterSet):
-    """Which releases."""
-
     class Meta:
         model = Release
         fields = ["version", "content_digest"]
@@ -86,23 +84,26 @@ class ReleasesView(Endpoint):
         answer=ReleaseSummarySerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
-        """Newest first."""
+        """Sorted newest first."""
         rows = Release.objects.filter(project=self.project(slug))
         rows = rows.select_related("project", "sealed_by").annotate(barred=is_barred())
         return self.listed(rows, ReleaseSummarySerializer)
 
     @call(
         "releases",
-        "Seal a release",
+        "Create a release",
         name="releases_seal",
         body=NewReleaseSerializer,
         answer=ReleaseSerializer,
         status=201,
-        also={200: "The same version with the same content was sealed before; nothing changed."},
+        also={200: "A release with this version and content already exists. Nothing changed."},
         scope=Scope.RELEASES,
     )
     def post(self, request: Request, slug: str) -> Response:
-        """Needs ``seal_release`` there. The same version with other content is refused with 409."""
+        """Requires ``seal_release`` in the project.
+
+        Returns 409 if the version exists with different content.
+        """
         project = self.project(slug)
         release = seal_release(project, **self.body(NewReleaseSerializer), by=self.caller)
         return Response(_document(release.pk), status=201 if release.is_new else 200)
@@ -111,9 +112,9 @@ class ReleasesView(Endpoint):
 class ReleaseView(Endpoint):
     """``releases/{id}/``."""
 
-    @call("releases", "Read a release", name="releases_read", answer=ReleaseSerializer)
+    @call("releases", "Get a release", name="releases_read", answer=ReleaseSerializer)
     def get(self, request: Request, pk: int) -> Response:
-        """With what is in it."""
+        """Includes the release's artifact versions."""
         one(Release.objects.visible_to(self.caller).filter(pk=pk), f"no release {pk}")
         return Response(_document(pk))
 

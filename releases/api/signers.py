@@ -1,4 +1,4 @@
-"""Trusted signers: whose signatures on reports a project believes."""
+"""API for the signers whose report signatures a project trusts."""
 
 from typing import Any
 
@@ -16,47 +16,51 @@ from releases.models import TrustedSigner
 
 
 class SignerSerializer(serializers.Serializer[Any]):
-    """A public key, or an identity under a root of certificates."""
+    """A trusted signer: a public key, or a certificate identity with a trusted root."""
 
     id = serializers.IntegerField()
-    name = serializers.CharField(help_text="`trust` in `evidence.signed_by`.")
+    name = serializers.CharField(
+        help_text="Gates read this name as `trust` in `evidence.signed_by`."
+    )
     public_key = serializers.CharField()
     issuer = serializers.CharField()
     identity = serializers.CharField()
     repository = serializers.CharField()
     has_own_root = serializers.SerializerMethodField(
-        help_text="Or Sigstore's public one; false for a key."
+        help_text="Whether a custom root is used instead of the public Sigstore root. False for keys."
     )
     added_by = serializers.CharField(source="added_by.username")
     added_at = serializers.DateTimeField()
 
     def get_has_own_root(self, signer: TrustedSigner) -> bool:
-        """Return whether a root was given."""
         return bool(signer.trusted_root)
 
 
 class NewSignerSerializer(StrictSerializer):
-    """Either `public_key`, or `issuer` and `identity`."""
+    """A signer to trust. Send either `public_key`, or `issuer` and `identity`."""
 
     name = Text(max_length=100)
     public_key = Text(
-        max_length=10_000, required=False, allow_blank=True, help_text="PEM, as cosign.pub."
+        max_length=10_000,
+        required=False,
+        allow_blank=True,
+        help_text="In PEM format, as in cosign.pub.",
     )
     issuer = Text(max_length=300, required=False, allow_blank=True)
     identity = Text(
         max_length=500,
         required=False,
         allow_blank=True,
-        help_text="The name in the certificate; `*` may stand behind the `@`.",
+        help_text="The identity in the certificate. You can use `*` after the `@`.",
     )
     repository = Text(
         max_length=300,
         required=False,
         allow_blank=True,
-        help_text="Address or id of the repository that the certificate has to name.",
+        help_text="The repository URL or ID that the certificate must contain.",
     )
     trusted_root = serializers.DictField(
-        required=False, help_text="One root; default: Sigstore's public one."
+        required=False, help_text="A single trusted root. Defaults to the public Sigstore root."
     )
 
 
@@ -67,18 +71,18 @@ class SignersView(Endpoint):
 
     @call(
         "evidence",
-        "List whose signatures a project believes",
+        "List a project's trusted signers",
         name="trusted_signers_list",
         answer=SignerSerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
-        """Newest first."""
+        """Sorted newest first."""
         trusted = TrustedSigner.objects.standing().filter(project=self.project(slug))
         return self.listed(trusted.select_related("added_by").order_by("-id"), SignerSerializer)
 
     @call(
         "evidence",
-        "Believe somebody's signatures",
+        "Add a trusted signer",
         name="trusted_signers_add",
         body=NewSignerSerializer,
         answer=SignerSerializer,
@@ -86,7 +90,7 @@ class SignersView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str) -> Response:
-        """Needs ``manage_project``. Reports that came before are not looked at again."""
+        """Requires ``manage_project``. Existing reports are not verified again."""
         signer = trust_signer(self.project(slug), **self.body(NewSignerSerializer), by=self.caller)
         return Response(SignerSerializer(signer).data, status=201)
 
@@ -96,13 +100,13 @@ class SignerView(Endpoint):
 
     @call(
         "evidence",
-        "Believe somebody's signatures no more",
+        "Remove a trusted signer",
         name="trusted_signers_remove",
         status=204,
         scope=Scope.ADMIN,
     )
     def delete(self, request: Request, slug: str, pk: int) -> Response:
-        """Needs ``manage_project``. What they signed before keeps its signatures."""
+        """Requires ``manage_project``. Signatures that were already verified remain valid."""
         trusted = TrustedSigner.objects.standing().filter(project=self.project(slug))
         stop_trusting(one(trusted.filter(pk=pk), f"no trusted signer {pk}"), by=self.caller)
         return Response(status=204)

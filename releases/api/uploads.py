@@ -1,4 +1,4 @@
-"""Reports come as files or as JSON."""
+"""Read reports that are uploaded as multipart files or as JSON."""
 
 import io
 import json
@@ -16,11 +16,11 @@ from releases.parsers.bounded_read import size_in_words
 from releases.several_files import SentFile
 
 ROUND_THE_FILE: Final = 1024 * 1024
-"""Bytes for the other fields and the boundaries."""
+"""Allowance for the other form fields and the multipart boundaries."""
 
 
 class ReportParser(MultiPartParser):
-    """Multipart, refused before it is written anywhere when it says that it is too large."""
+    """A multipart parser that checks Content-Length before it stores anything."""
 
     def parse(
         self,
@@ -28,38 +28,39 @@ class ReportParser(MultiPartParser):
         media_type: str | None = None,
         parser_context: Mapping[str, Any] | None = None,
     ) -> Any:
-        """Return fields and files.
+        """Return the fields and files.
 
         Raises:
-            TooLarge: the body is larger than evidence may be.
+            TooLarge: The body exceeds the evidence size limit.
         """
         request = (parser_context or {})["request"]
         length = int(request.META.get("CONTENT_LENGTH") or 0)
         if length > settings.EVIDENCE_MAX_BYTES + ROUND_THE_FILE:
             raise TooLarge(
-                f"file: The upload has {size_in_words(length)}; evidence may have "
+                f"file: The upload is {size_in_words(length)}, but evidence is limited to "
                 f"{size_in_words(settings.EVIDENCE_MAX_BYTES)}."
             )
         try:
             return super().parse(stream, media_type, dict(parser_context or {}))
         except TooManyFilesSent:
-            most = settings.DATA_UPLOAD_MAX_NUMBER_FILES
+            max_files = settings.DATA_UPLOAD_MAX_NUMBER_FILES
             raise EvidenceRefused.of(
                 "file",
-                f"These are more than {most} files. Put them into several uploads with a name each.",
+                f"The upload has more than {max_files} files. Split it into several uploads with "
+                "different names.",
             ) from None
 
 
 def stream_of(fields: Mapping[str, Any]) -> tuple[BinaryIO, str]:
-    """Return the bytes and the file name of a document that is one file."""
+    """Return the stream and file name of a single-file upload."""
     file = files_of({**fields, "file": [fields["file"]]} if "file" in fields else fields)[0]
     return file.stream, file.name
 
 
 def files_of(fields: Mapping[str, Any]) -> list[SentFile]:
-    """Return the report's bytes and file names, whichever way it came."""
+    """Return the uploaded files, treating a JSON ``document`` as one file."""
     uploads: Sequence[UploadedFile[Any]] = fields.get("file", ())
     if uploads:
-        return [SentFile(cast("BinaryIO", each.file), each.name or "") for each in uploads]
+        return [SentFile(cast("BinaryIO", upload.file), upload.name or "") for upload in uploads]
     document = json.dumps(fields["document"], ensure_ascii=False, separators=(",", ":"))
     return [SentFile(io.BytesIO(document.encode()))]

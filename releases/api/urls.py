@@ -1,4 +1,4 @@
-"""REST addresses of the app, below /api/v1/."""
+"""API URLs of the releases app, under /api/v1/."""
 
 from django.urls import URLPattern, URLResolver, path, register_converter
 
@@ -70,7 +70,7 @@ POLICY = "policies/<slug:name>/"
 CARD = "artifact-versions/<int:pk>/card"
 
 urlpatterns: list[URLPattern | URLResolver] = [
-    # What is asked all the time is tried first.
+    # The most frequently requested routes come first.
     path("change-requests/", ChangeRequestsView.as_view()),
     path(CHANGE_REQUEST, ChangeRequestView.as_view()),
     path(f"{CHANGE_REQUEST}verdict/", VerdictView.as_view()),

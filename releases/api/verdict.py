@@ -1,4 +1,4 @@
-"""The verdict: one word for CI, whether it is the last one, and why."""
+"""The verdict that CI polls: a decision, whether it is final, and the reasons."""
 
 import hashlib
 import json
@@ -18,9 +18,9 @@ from releases.states import FINAL, ChangeRequestState
 
 LONGEST_WAIT: Final = 25.0
 TARGET_SECONDS: Final = 5.0
-"""How long a signature waits for the target's answer."""
+"""How long an approval waits for the target's dry run to finish."""
 LOOKS_EVERY: Final = 0.5
-"""Seconds between two looks of a call that waits."""
+"""The interval between database checks during long polling."""
 
 _S = ChangeRequestState
 DECISIONS: Final[dict[ChangeRequestState, str]] = {
@@ -44,24 +44,24 @@ DECISIONS: Final[dict[ChangeRequestState, str]] = {
     _S.ROLLED_BACK: "failed",
 }
 
-# A waiting call holds a thread of the web server: never more than some of them.
+# Each long poll occupies a web server thread, so their number is limited.
 _seats: Final = threading.BoundedSemaphore(settings.VERDICT_WAITERS)
 
 
 class Verdict:
-    """A verdict's bytes, their ETag, and whether anything more will come."""
+    """A serialized verdict, its ETag and whether it is final."""
 
-    def __init__(self, standing: Standing) -> None:
-        state = ChangeRequestState(standing.state)
+    def __init__(self, status: Standing) -> None:
+        state = ChangeRequestState(status.state)
         self.done = state in FINAL
         self.body = orjson.dumps(
             {
                 "decision": DECISIONS[state],
                 "done": self.done,
-                "may_deploy": _may_deploy(standing),
-                "blocked_by": standing.blocked_by,
-                "reasons": list(_reasons(state, standing)),
-                "state": standing.state,
+                "may_deploy": _may_deploy(status),
+                "blocked_by": status.blocked_by,
+                "reasons": list(_reasons(state, status)),
+                "state": status.state,
             }
         )
         self.etag = f'"{hashlib.blake2b(self.body, digest_size=12).hexdigest()}"'
@@ -70,29 +70,29 @@ class Verdict:
 def verdict_of(
     number: int, *, caller: User, known: str, wait: float, look: Callable[[], None]
 ) -> tuple[Verdict, bool]:
-    """Return the verdict, and whether there was room to wait for it.
+    """Return the verdict, and False if there was no capacity for long polling.
 
-    With a wait the call returns as soon as the verdict is the last one, or differs from the one the
-    client knows, or else from the one at the beginning.
+    Long polling ends as soon as the verdict is final or differs from the client's version. If the
+    client has none, it ends when the verdict first changes.
 
     Args:
-        known: the ETags that the client has, as in ``If-None-Match``.
-        wait: seconds.
-        look: called before every further look; refuses a caller who may no longer hear of it.
+        known_etags: The value of ``If-None-Match``.
+        wait: The timeout in seconds.
+        check_access: Called before each further query. Raises if the caller has lost access.
 
     Raises:
-        NotFound: the caller may not see the change request.
+        NotFound: The caller cannot view the change request.
     """
     verdict = Verdict(standing_of(number, caller=caller))
-    news = bool(known) and verdict.etag not in known
-    if wait <= 0 or verdict.done or news:
+    has_changed = bool(known) and verdict.etag not in known
+    if wait <= 0 or verdict.done or has_changed:
         return verdict, True
     if not _seats.acquire(blocking=False):
         return verdict, False
     try:
-        until = time.monotonic() + wait
-        while (left := until - time.monotonic()) > 0:
-            time.sleep(min(LOOKS_EVERY, left))
+        deadline = time.monotonic() + wait
+        while (remaining := deadline - time.monotonic()) > 0:
+            time.sleep(min(LOOKS_EVERY, remaining))
             look()
             latest = Verdict(standing_of(number, caller=caller))
             if latest.etag != verdict.etag:
@@ -103,9 +103,10 @@ def verdict_of(
 
 
 def target_answered(number: int, *, caller: User) -> bool:
-    """Give a target that is being asked a moment (``releases.dry_run``), and return whether it has answered.
+    """Wait briefly for a running dry run (``releases.dry_run``) and return whether it finished.
 
-    For programs that sign right after they asked, as they could while no target was asked before people.
+    Supports clients that approve immediately after submitting, which worked before dry runs were
+    added.
     """
     if standing_of(number, caller=caller).state != _S.CHECKING:
         return False
@@ -113,65 +114,67 @@ def target_answered(number: int, *, caller: User) -> bool:
     return standing_of(number, caller=caller).state != _S.CHECKING
 
 
-def _may_deploy(standing: Standing) -> bool:
+def _may_deploy(status: Standing) -> bool:
     """Return the stored clearance, if it is still current.
 
     A write that can affect the request makes ``check_again_at`` due in the same transaction, and the next
     freeze never starts before it. So this turns false without waiting for a worker.
     """
     return (
-        standing.check_again_at is not None
-        and standing.check_again_at > timezone.now()
-        and standing.blocked_by is None
-        and not _loaded(standing.held_by)
+        status.check_again_at is not None
+        and status.check_again_at > timezone.now()
+        and status.blocked_by is None
+        and not _loaded(status.held_by)
     )
 
 
-def _reasons(state: ChangeRequestState, standing: Standing) -> Iterator[str]:
+def _reasons(state: ChangeRequestState, status: Standing) -> Iterator[str]:
     match state:
         case _S.BLOCKED:
-            yield from _loaded(standing.blocking)
+            yield from _loaded(status.blocking)
         case _S.AWAITING_APPROVAL:
-            yield from _missing(_loaded(standing.rules))
-        case _S.SCHEDULED | _S.DEPLOYING if _loaded(standing.held_by):
-            yield from _loaded(standing.held_by)
-        case _S.QUEUED if standing.blocked_by:
-            yield describe_blocker(standing.blocked_by)
-        case _S.REJECTED if standing.rejection:
-            name, comment = standing.rejection
-            yield f"{name} rejected it: {comment}"
+            yield from _missing(_loaded(status.rules))
+        case _S.SCHEDULED | _S.DEPLOYING if _loaded(status.held_by):
+            yield from _loaded(status.held_by)
+        case _S.QUEUED if status.blocked_by:
+            yield describe_blocker(status.blocked_by)
+        case _S.REJECTED if status.rejection:
+            name, comment = status.rejection
+            yield f"Rejected by {name}: {comment}"
         case _:
-            if sentence := _SENTENCES.get(state):
-                yield sentence
-            if standing.deployment_reason:
-                yield standing.deployment_reason
+            if message := _SENTENCES.get(state):
+                yield message
+            if status.deployment_reason:
+                yield status.deployment_reason
 
 
 def _missing(rules: list[dict[str, Any]]) -> Iterator[str]:
     for rule in rules:
         if rule.get("missing"):
-            names = ", ".join(person["name"] for person in rule["eligible"]) or "nobody at present"
+            names = (
+                ", ".join(person["name"] for person in rule["eligible"]) or "no one at the moment"
+            )
             title = rule.get("title") or rule["name"]
             yield (
-                f"{title}: {rule['given']} of {rule['required']} given, {rule['missing']} missing; "
-                f"may sign: {names}."
+                f"{title}: {rule['given']} of {rule['required']} approvals, {rule['missing']} "
+                f"missing. Eligible approvers: {names}."
             )
 
 
 def _loaded(value: Any) -> Any:
-    """Return what a JSON column holds; Django's cursor leaves it as text."""
+    """Decode a JSON column, which Django's cursor returns as text."""
     return json.loads(value) if isinstance(value, str | bytes) else value
 
 
 _SENTENCES: Final[dict[ChangeRequestState, str]] = {
-    _S.SUBMITTED: "Its gates are about to be checked.",
-    _S.CHECKING: "Its gates are being checked.",
-    _S.QUEUED: "It waits for its turn in the environment.",
-    _S.DEPLOYING: "It is being carried out.",
-    _S.VERIFYING: "What runs is being verified.",
-    _S.EXPIRED: "It ran out before it was decided and carried out.",
-    _S.WITHDRAWN: "It was withdrawn.",
-    _S.SUPERSEDED: "A newer change request took its place.",
-    _S.ABORTED_BY_FREEZE: "A freeze stopped it.",
-    _S.ROLLED_BACK: "It was deployed and later rolled back.",
+    _S.SUBMITTED: "The request is waiting for its gates to be evaluated.",
+    _S.CHECKING: "The gates are being evaluated.",
+    _S.QUEUED: "The request is queued behind other deployments to the environment.",
+    _S.DEPLOYING: "The deployment is in progress.",
+    _S.VERIFYING: "The deployment is being verified.",
+    _S.EXPIRED: "The request expired before it was deployed.",
+    _S.WITHDRAWN: "The request was withdrawn.",
+    _S.SUPERSEDED: "The request was superseded by a newer one.",
+    _S.ABORTED_BY_FREEZE: "The deployment was aborted by a freeze.",
+    _S.ROLLED_BACK: "The release was deployed and later rolled back.",
 }

@@ -1,4 +1,4 @@
-"""Waivers: gates that are against a change and let it through all the same, for a while."""
+"""API for waivers, which are time-limited exceptions to failing gates."""
 
 from typing import Any
 
@@ -21,24 +21,25 @@ from releases.outcomes import GateVerdict
 
 
 class WaiverSerializer(serializers.Serializer[Any]):
-    """One gate's no, accepted until a date."""
+    """A time-limited exception to one gate."""
 
     id = serializers.IntegerField()
     gate = serializers.CharField()
     change_request = serializers.IntegerField(
-        source="change_request_id", help_text="For which it holds, or on which it was given."
+        source="change_request_id", help_text="The change request on which the waiver was created."
     )
     artifact_version = serializers.IntegerField(
         source="artifact_version_id",
         allow_null=True,
-        help_text="Set: it holds for this version in every request for the environment.",
+        help_text="If set, the waiver covers this version in every request for the environment.",
     )
     project = serializers.CharField(source="environment.project.slug")
     environment = serializers.CharField(source="environment.name")
     outcome = serializers.ChoiceField(
-        [str(word) for word in GateVerdict], help_text="What the gate answered then."
+        [str(verdict) for verdict in GateVerdict],
+        help_text="The gate's outcome when it was waived.",
     )
-    found = serializers.CharField(help_text="Why, in the gate's words.")
+    found = serializers.CharField(help_text="The gate's message when it was waived.")
     covers = serializers.ListField(
         child=serializers.CharField(),
         allow_null=True,
@@ -56,7 +57,7 @@ class WaiverSerializer(serializers.Serializer[Any]):
 
 
 class NewWaiverSerializer(StrictSerializer):
-    """Which gate, why, and until when."""
+    """The gate to waive, the reason and the expiry time."""
 
     gate = Text(max_length=100)
     reason = Text(max_length=2000)
@@ -71,22 +72,22 @@ class NewWaiverSerializer(StrictSerializer):
 
 
 class EndWaiverSerializer(StrictSerializer):
-    """Why it is not accepted any longer."""
+    """The reason for revoking a waiver."""
 
     reason = Text(max_length=2000)
 
 
 class WaiverFilter(filters.FilterSet):
-    """Which waivers."""
-
     project = filters.CharFilter("environment__project__slug")
     environment = filters.CharFilter("environment__name", "now_or_formerly")
-    standing = filters.BooleanFilter(method="by_standing")
+    standing = filters.BooleanFilter(method="filter_active")
 
-    def by_standing(self, waivers: QuerySet[Waiver], _name: str, value: object) -> QuerySet[Waiver]:
-        """Keep those that hold now, or the others."""
-        holds = {"ended_at": None, "expires_at__gt": timezone.now()}
-        return waivers.filter(**holds) if value else waivers.exclude(**holds)
+    def filter_active(
+        self, waivers: QuerySet[Waiver], _name: str, value: object
+    ) -> QuerySet[Waiver]:
+        """Return the active waivers, or the expired and revoked ones."""
+        active = {"ended_at": None, "expires_at__gt": timezone.now()}
+        return waivers.filter(**active) if value else waivers.exclude(**active)
 
 
 class WaiversView(Endpoint):
@@ -97,18 +98,18 @@ class WaiversView(Endpoint):
 
     @call("waivers", "List waivers", name="waivers_list", answer=WaiverSerializer(many=True))
     def get(self, request: Request) -> Response:
-        """In the projects that you see, newest first; with ``standing=true`` those that hold now."""
+        """Covers the projects you can view, newest first. Use ``standing=true`` for active waivers only."""
         return self.listed(_visible(self), WaiverSerializer)
 
 
 class WaiverView(Endpoint):
     """``waivers/{id}/``."""
 
-    @call("waivers", "Read a waiver", name="waivers_read", answer=WaiverSerializer)
+    @call("waivers", "Get a waiver", name="waivers_read", answer=WaiverSerializer)
     def get(self, request: Request, pk: int) -> Response:
-        """With the reason."""
-        found = one(_visible(self).filter(pk=pk), f"no waiver {pk}")
-        return Response(WaiverSerializer(found).data)
+        """Returns the waiver and its reason."""
+        waiver = one(_visible(self).filter(pk=pk), f"no waiver {pk}")
+        return Response(WaiverSerializer(waiver).data)
 
 
 class EndWaiverView(Endpoint):
@@ -118,16 +119,16 @@ class EndWaiverView(Endpoint):
 
     @call(
         "waivers",
-        "End a waiver before its time",
+        "Revoke a waiver",
         name="waivers_end",
         body=EndWaiverSerializer,
         answer=WaiverSerializer,
         scope=Scope.APPROVE,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Needs ``waive_gate`` there. The gate closes again at once."""
-        found = one(_visible(self).filter(pk=pk), f"no waiver {pk}")
-        end_waiver(found, **self.body(EndWaiverSerializer), by=self.caller)
+        """Requires ``waive_gate`` in the environment. The gate blocks again immediately."""
+        waiver = one(_visible(self).filter(pk=pk), f"no waiver {pk}")
+        end_waiver(waiver, **self.body(EndWaiverSerializer), by=self.caller)
         return Response(WaiverSerializer(_visible(self).get(pk=pk)).data)
 
 
@@ -138,7 +139,7 @@ class ChangeRequestWaiversView(ChangeRequestEndpoint):
 
     @call(
         "waivers",
-        "Waive a gate of a change request",
+        "Waive a gate on a change request",
         name="change_requests_waive",
         body=NewWaiverSerializer,
         answer=WaiverSerializer,
@@ -146,13 +147,14 @@ class ChangeRequestWaiversView(ChangeRequestEndpoint):
         scope=Scope.APPROVE,
     )
     def post(self, request: Request, number: int) -> Response:
-        """Needs ``waive_gate`` in the environment, and neither the change nor the report may be yours.
+        """Requires ``waive_gate`` in the environment. You cannot waive your own change or report.
 
-        With ``artifact_version`` it holds for that version in every request for the environment.
+        With ``artifact_version``, the waiver covers that version in every request for the
+        environment.
         """
         self.ensure_visible(number)
-        made = waive(number, **self.body(NewWaiverSerializer), by=self.caller)
-        return Response(WaiverSerializer(_visible(self).get(pk=made.pk)).data, status=201)
+        waiver = waive(number, **self.body(NewWaiverSerializer), by=self.caller)
+        return Response(WaiverSerializer(_visible(self).get(pk=waiver.pk)).data, status=201)
 
 
 def _visible(view: Endpoint) -> QuerySet[Waiver]:

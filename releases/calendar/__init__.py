@@ -1,1 +1,1 @@
-"""When one may deploy: freezes, change windows and locks as they stand for an environment."""
+"""Freezes, change windows and locks, which restrict when deployments can start."""

@@ -1,6 +1,6 @@
-"""What stands in the calendar between two moments, over all projects that somebody may see.
+"""Load the calendar entries in a time range across all projects that a user can view.
 
-The page, the API and the iCalendar read it here, in a number of queries that does not grow.
+Used by the calendar page, the API and the iCalendar feed. The number of queries is constant.
 """
 
 from dataclasses import dataclass
@@ -25,8 +25,8 @@ _ENDED_BADLY: Final = (
 )  # fmt: skip
 _BEGUN: Final = (ChangeRequestState.DEPLOYING, ChangeRequestState.VERIFYING)
 
-# What is done stands where it was done, what is to come where it begins: what is signed, or was planned for a
-# time. Each part has its own index.
+# Started changes appear at the time they ran. Approved or scheduled changes appear at their planned
+# start. Each branch of the union uses its own index.
 _CHANGES: Final = f"""
 WITH dated AS (
     SELECT cr.number, cr.deployed_at AS moment FROM releases_changerequest cr
@@ -63,7 +63,7 @@ WHERE c.place <= %(most)s ORDER BY c.moment, c.number
 
 
 class Change(NamedTuple):
-    """A change request on the day of its moment; ``that_day`` is how many there are."""
+    """A change request in the calendar. ``that_day`` is the total number of changes on its day."""
 
     number: int
     moment: datetime
@@ -78,17 +78,15 @@ class Change(NamedTuple):
 
     @property
     def url(self) -> str:
-        """Its page."""
         return address_of(self.number)
 
     @property
     def label(self) -> str:
-        """The name people quote."""
         return f"CR-{self.number}"
 
 
 class Planned(NamedTuple):
-    """One time of a freeze or a change window."""
+    """One occurrence of a freeze or change window."""
 
     period: Period
     span: Span
@@ -96,17 +94,17 @@ class Planned(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True)
 class Wanted:
-    """Which part of the calendar: of one project, of a team's projects, of one tier."""
+    """Limits the calendar to a project, a team's projects or an environment tier."""
 
     project: str = ""
     team: int | None = None
     tier: str = ""
 
-    def projects(self, reader: User) -> list[int] | None:
-        """Return the ids of the projects that are asked for; None for all."""
+    def projects(self, user: User) -> list[int] | None:
+        """Return the IDs of the matching projects, or None for all projects."""
         if not self.project and self.team is None:
             return None
-        projects = Project.objects.visible_to(reader)
+        projects = Project.objects.visible_to(user)
         if self.project:
             projects = projects.filter(slug=self.project)
         if self.team is not None:
@@ -116,41 +114,41 @@ class Wanted:
 
 @dataclass(frozen=True)
 class Agenda:
-    """All of it, in order."""
+    """The calendar entries in a time range, in chronological order."""
 
     since: datetime
     until: datetime
     standing: list[Period]
-    """Freezes and change windows that hold now or will, whenever that is."""
+    """All active and future freezes and change windows, regardless of the time range."""
     periods: list[Planned]
     locks: list[Lock]
     changes: list[Change]
 
 
 def agenda_of(
-    reader: User, *, since: datetime, until: datetime, wanted: Wanted, zone: str, most: int
+    user: User, *, since: datetime, until: datetime, wanted: Wanted, zone: str, most: int
 ) -> Agenda:
-    """Return what the reader may see of it; five queries at most.
+    """Return the entries that the user can view, in at most five queries.
 
     Args:
-        zone: whose days count.
-        most: how many changes of each day; ``that_day`` says how many there are.
+        zone: The time zone used to group changes by day.
+        max_per_day: The number of changes to return per day. ``that_day`` has the full count.
     """
-    projects, now = wanted.projects(reader), timezone.now()
-    rows = _periods(reader, min(since, now), projects, wanted.tier)
-    planned = [Planned(row, span) for row in rows for span in times_of(row, since, until)]
+    projects, now = wanted.projects(user), timezone.now()
+    rows = _periods(user, min(since, now), projects, wanted.tier)
+    occurrences = [Planned(row, span) for row in rows for span in times_of(row, since, until)]
     return Agenda(
         since,
         until,
         [row for row in rows if not row.lifted_at and (not row.over_at or row.over_at > now)],
-        sorted(planned, key=lambda each: (each.span.starts, each.period.pk)),
-        list(_locks(reader, since, until, projects, wanted.tier)),
-        _changes(reader, since, until, projects, wanted.tier, zone, most),
+        sorted(occurrences, key=lambda occurrence: (occurrence.span.starts, occurrence.period.pk)),
+        list(_locks(user, since, until, projects, wanted.tier)),
+        _changes(user, since, until, projects, wanted.tier, zone, most),
     )
 
 
-def _periods(reader: User, since: datetime, projects: list[int] | None, tier: str) -> list[Period]:
-    rows = Period.objects.as_seen_by(reader).filter(
+def _periods(user: User, since: datetime, projects: list[int] | None, tier: str) -> list[Period]:
+    rows = Period.objects.as_seen_by(user).filter(
         Q(over_at=None) | Q(over_at__gt=since), Q(lifted_at=None) | Q(lifted_at__gt=since)
     )
     if projects is not None:
@@ -161,33 +159,33 @@ def _periods(reader: User, since: datetime, projects: list[int] | None, tier: st
 
 
 def times_of(period: Period, since: datetime, until: datetime) -> list[Span]:
-    """Return the times of a period of which a part lies there; what was lifted ends then."""
+    """Return the occurrences that overlap the range. A removed period ends at its removal."""
     ends = period.ends_at
     if period.recurrence and ends is not None:
         rule = series(period.recurrence, period.time_zone, period.starts_at, ends)
-        found = rule.between(since, until)[:MOST_TIMES_OF_A_PERIOD]
+        spans = rule.between(since, until)[:MOST_TIMES_OF_A_PERIOD]
     else:
-        found = [Span(period.starts_at, ends)]
-    lifted = period.lifted_at
-    if lifted is not None:
-        found = [
-            Span(span.starts, min(span.ends, lifted) if span.ends else lifted)
-            for span in found
-            if span.starts < lifted
+        spans = [Span(period.starts_at, ends)]
+    removed_at = period.lifted_at
+    if removed_at is not None:
+        spans = [
+            Span(span.starts, min(span.ends, removed_at) if span.ends else removed_at)
+            for span in spans
+            if span.starts < removed_at
         ]
     return [
-        span for span in found if span.starts < until and (span.ends is None or span.ends > since)
+        span for span in spans if span.starts < until and (span.ends is None or span.ends > since)
     ]
 
 
 def _locks(
-    reader: User, since: datetime, until: datetime, projects: list[int] | None, tier: str
+    user: User, since: datetime, until: datetime, projects: list[int] | None, tier: str
 ) -> "QuerySet[Lock]":
     locks = Lock.objects.filter(
         Q(unlocked_at=None) | Q(unlocked_at__gt=since),
         Q(until=None) | Q(until__gt=since),
         locked_at__lt=until,
-        environment__project__in=Project.objects.visible_to(reader),
+        environment__project__in=Project.objects.visible_to(user),
     )
     if projects is not None:
         locks = locks.filter(environment__project__in=projects)
@@ -197,19 +195,19 @@ def _locks(
 
 
 def _changes(
-    reader: User, since: datetime, until: datetime, projects: list[int] | None, tier: str, zone: str,
-    most: int,
+    user: User, since: datetime, until: datetime, projects: list[int] | None, tier: str, zone: str,
+    max_per_day: int,
 ) -> list[Change]:  # fmt: skip
-    about: dict[str, Any] = {
-        **visibility_parameters(reader),
+    params: dict[str, Any] = {
+        **visibility_parameters(user),
         "since": since,
         "until": until,
         "projects": projects,
         "tier": tier,
         "zone": zone,
-        "most": most,
+        "most": max_per_day,
         "there": [str(state) for state in (*_ENDED_BADLY, *_BEGUN)],
         "open": [str(state) for state in OPEN],
         "granted": [str(state) for state in GRANTED],
     }
-    return [Change._make(row) for row in rows_of(_CHANGES, about)]
+    return [Change._make(row) for row in rows_of(_CHANGES, params)]

@@ -1,10 +1,10 @@
-"""The calendar of one environment: what holds a start there at a moment, and when nothing does any more.
+"""Compute which restrictions block deployments to an environment, and when they end.
 
-Freezes, change windows and locks are read together, by one statement, and answer together: one may begin
-where another ends. Deny beats allow: an open window lets nothing through a freeze.
+Freezes, change windows and locks are loaded in one query and evaluated together, because one can
+start when another ends. Deny takes precedence: an open window does not override a freeze.
 
-Change windows with the same scope are alternatives. Every scope that has windows must be open, so a project's
-windows can only narrow the company's, and an environment's only the project's.
+Change windows with the same scope are alternatives. Every scope that has windows must be open, so a
+project's windows can only narrow the organization's, and an environment's only the project's.
 """
 
 from collections import defaultdict
@@ -22,22 +22,22 @@ from releases.calendar.recurrence import Span, series
 from releases.models import ChangeKind, ChangeRequest, PeriodKind, UnderWay
 
 LOCK: Final = "lock"
-"""What holds, beside the kinds of periods."""
+"""The kind of a lock restriction. The other kinds are the values of ``PeriodKind``."""
 
 _PLANNED_ONLY: Final = frozenset({ChangeKind.PROMOTION})
-"""Change windows are for planned changes: what goes back, and what cannot wait, does not wait for one."""
+"""Change windows apply only to promotions. Rollbacks and emergency changes are exempt."""
 
 _MOST_TIMES: Final = 10_000
-"""Of freezes and windows, that are looked at in search of an opening."""
+"""The number of occurrences to examine when searching for the next opening."""
 
 _AHEAD: Final = timedelta(days=3)
-"""So far ahead freezes are read at once. Later ones are read when somebody asks about a later moment."""
+"""Freezes are preloaded this far ahead. Later ones are loaded on demand."""
 
 _ALWAYS: Final = datetime.max.replace(tzinfo=UTC)
 _BEGIN: Final = attrgetter("starts")
 
-# Windows that are over are read as well: where there was one, nobody deploys without another. OFFSET 0 lets
-# PostgreSQL filter while it reads the periods, and not while it joins, which takes twice the time.
+# Past windows are loaded too, because an environment stays closed after its last window ends.
+# OFFSET 0 makes PostgreSQL filter during the scan instead of the join, which is twice as fast.
 _STANDING: Final = """
 SELECT standing.*, e.id FROM catalog_environment e, LATERAL (
     SELECT p.kind, p.id, p.name, p.reason, p.starts_at, p.ends_at, p.recurrence, p.time_zone, p.under_way,
@@ -80,7 +80,7 @@ ORDER BY o.id
 
 
 class Entry(NamedTuple):
-    """A freeze, a window or a lock, as the statement reads it; the name of a lock is that of who holds it."""
+    """A freeze, change window or lock as loaded by the query. A lock's name is that of its creator."""
 
     kind: str
     pk: int
@@ -95,27 +95,29 @@ class Entry(NamedTuple):
     """Equal for change windows that are alternatives: the same projects, and the same level within them."""
     environment: int = 0
 
-    def at(self, moment: datetime) -> Span | None:
-        """Return the time of it that the moment lies in."""
+    def at(self, timestamp: datetime) -> Span | None:
+        """Return the occurrence that contains the timestamp."""
         if self.recurrence and self.ends_at:
-            return series(self.recurrence, self.time_zone, self.starts_at, self.ends_at).at(moment)
-        if self.starts_at <= moment and (self.ends_at is None or moment < self.ends_at):
+            return series(self.recurrence, self.time_zone, self.starts_at, self.ends_at).at(
+                timestamp
+            )
+        if self.starts_at <= timestamp and (self.ends_at is None or timestamp < self.ends_at):
             return Span(self.starts_at, self.ends_at)
         return None
 
-    def after(self, moment: datetime) -> Span | None:
-        """Return the next time of it that begins later."""
+    def after(self, timestamp: datetime) -> Span | None:
+        """Return the first occurrence that starts after the timestamp."""
         if self.recurrence and self.ends_at:
             rule = series(self.recurrence, self.time_zone, self.starts_at, self.ends_at)
-            return rule.after(moment)
-        return Span(self.starts_at, self.ends_at) if self.starts_at > moment else None
+            return rule.after(timestamp)
+        return Span(self.starts_at, self.ends_at) if self.starts_at > timestamp else None
 
-    def since(self, moment: datetime) -> Iterator[Span]:
-        """Yield its times from then on, in order."""
-        span = self.at(moment)
+    def since(self, timestamp: datetime) -> Iterator[Span]:
+        """Yield the occurrences from the timestamp onward, in order."""
+        span = self.at(timestamp)
         if span:
-            yield Span(moment, span.ends)
-        span = self.after(span.starts if span else moment)
+            yield Span(timestamp, span.ends)
+        span = self.after(span.starts if span else timestamp)
         while span:
             yield span
             span = self.after(span.starts)
@@ -123,12 +125,12 @@ class Entry(NamedTuple):
 
 @dataclass(frozen=True)
 class Holding:
-    """One thing that is in the way at a moment.
+    """A restriction that blocks deployments at a given time.
 
     Attributes:
         what: ``freeze``, ``window`` (all windows of one scope are closed) or ``lock``.
-        pk: of the freeze or the lock; for closed windows, of the oldest window of their scope.
-        until: when it ends by itself, if it does.
+        pk: The ID of the freeze or lock, or of the oldest window in the closed scope.
+        until: When the restriction ends, or None if it has no end.
     """
 
     what: str
@@ -138,68 +140,75 @@ class Holding:
 
     @property
     def puts_back(self) -> bool:
-        """Whether a change that has begun is taken back."""
+        """Whether deployments in progress are rolled back."""
         return self.what == PeriodKind.FREEZE and self.entry.under_way == UnderWay.PUT_BACK
 
 
 @dataclass(frozen=True)
 class Calendar:
-    """What stands in the calendar for one environment, and for one change request or any planned one."""
+    """The restrictions of one environment, for a specific change request or for any promotion."""
 
     place: str
     entries: tuple[Entry, ...]
-    """Locks, windows, and the freezes that begin by ``known_until`` and do not let its kind through."""
+    """Locks, windows, and the freezes that start by ``known_until`` and do not exempt ``kind``."""
     kind: str = ChangeKind.PROMOTION
     change_request: int | None = None
     known_until: datetime = _ALWAYS
     read_all: Callable[[], Iterable[Entry]] = tuple
 
     def holding(self, at: datetime) -> list[Holding]:
-        """Return what is in the way then; nothing if one may begin."""
-        found = [
+        """Return the restrictions that apply at the given time. Empty if a deployment can start."""
+        restrictions = [
             Holding(entry.kind, entry.pk, span.ends, entry)
             for entry in self._until(at)
             if entry.kind != PeriodKind.WINDOW and (span := entry.at(at))
         ]
-        found += self._closed(at)
-        return [each for each in found if not self._is_let_through(each, at)] if found else found
+        restrictions += self._closed(at)
+        return (
+            [
+                restriction
+                for restriction in restrictions
+                if not self._is_let_through(restriction, at)
+            ]
+            if restrictions
+            else restrictions
+        )
 
     def opening(self, since: datetime) -> datetime | None:
-        """Return the first moment, from then on, at which nothing is in the way; None if nobody knows."""
-        moment = since
-        if not self.holding(moment):
-            return moment
+        """Return the earliest unrestricted time from ``since`` onward, or None if it is unknown."""
+        timestamp = since
+        if not self.holding(timestamp):
+            return timestamp
         blocked = merge(self._holds(since), *self._closed_times(since), key=_BEGIN)
         for number, span in enumerate(blocked):
-            if span.starts > moment:
+            if span.starts > timestamp:
                 break
             if span.ends is None or number >= _MOST_TIMES:
                 return None
-            moment = max(moment, span.ends)
-        return moment
+            timestamp = max(timestamp, span.ends)
+        return timestamp
 
     def next_window(self, after: datetime) -> datetime | None:
-        """Return when a change window opens next and nothing else is in the way."""
+        """Return the earliest unrestricted time from the start of the next change window."""
         opens = _next_start(self.windows, after)
         return self.opening(opens) if opens else None
 
     def coming(self, at: datetime, until: datetime) -> list[tuple[Entry, Span]]:
-        """Return the freezes that begin before ``until``, the first one first."""
-        found = [
+        """Return the freezes that start before ``until``, earliest first."""
+        freezes = [
             (entry, span)
             for entry in self._until(until)
             if entry.kind == PeriodKind.FREEZE and (span := entry.after(at)) and span.starts < until
         ]
-        return sorted(found, key=lambda each: each[1].starts)
+        return sorted(freezes, key=lambda freeze: freeze[1].starts)
 
     @property
     def lock(self) -> Entry | None:
-        """Who holds the environment, if somebody does."""
+        """The environment's lock, if any."""
         return next((entry for entry in self.entries if entry.kind == LOCK), None)
 
     @cached_property
     def windows(self) -> list[Entry]:
-        """The change windows."""
         return [entry for entry in self.entries if entry.kind == PeriodKind.WINDOW]
 
     @cached_property
@@ -210,9 +219,9 @@ class Calendar:
             scopes[window.scope].append(window)
         return {windows[0].pk: windows for windows in scopes.values()}
 
-    def _until(self, moment: datetime) -> Iterable[Entry]:
-        """Return all that may begin by then."""
-        return self.entries if moment <= self.known_until else self._all
+    def _until(self, timestamp: datetime) -> Iterable[Entry]:
+        """Return all entries that can start by the given time."""
+        return self.entries if timestamp <= self.known_until else self._all
 
     @cached_property
     def _all(self) -> tuple[Entry, ...]:
@@ -232,14 +241,14 @@ class Calendar:
         return self.kind in _PLANNED_ONLY and bool(self.windows)
 
     def _holds(self, since: datetime) -> Iterator[Span]:
-        """Yield the times of freezes and locks from then on, in order, without what was let through."""
-        standing = (
+        """Yield the spans of freezes and locks from ``since`` onward, in order, excluding overrides."""
+        entries = (
             (entry, self._overridden.get((entry.kind, entry.pk), since))
             for entry in self._until(_ALWAYS)
             if entry.kind != PeriodKind.WINDOW
         )
-        times = [entry.since(max(since, until)) for entry, until in standing if until]
-        return merge(*times, key=_BEGIN)
+        spans = [entry.since(max(since, until)) for entry, until in entries if until]
+        return merge(*spans, key=_BEGIN)
 
     def _closed_times(self, since: datetime) -> Iterator[Iterator[Span]]:
         """Yield for each scope the times at which its windows are closed and not overridden."""
@@ -248,26 +257,26 @@ class Calendar:
             if until is not None:
                 yield _gaps(windows, max(since, until))
 
-    def _is_let_through(self, holding: Holding, at: datetime) -> bool:
-        until = self._overridden_until(holding.what, holding.pk, at)
+    def _is_let_through(self, restriction: Holding, at: datetime) -> bool:
+        until = self._overridden_until(restriction.what, restriction.pk, at)
         return until is None or at < until
 
-    def _overridden_until(self, what: str, pk: int, default: datetime) -> datetime | None:
+    def _overridden_until(self, kind: str, pk: int, default: datetime) -> datetime | None:
         # Overrides stored before windows had scopes use the id 0 for all windows.
-        return self._overridden.get((what, pk), self._overridden.get((what, 0), default))
+        return self._overridden.get((kind, pk), self._overridden.get((kind, 0), default))
 
     @cached_property
     def _overridden(self) -> Mapping[tuple[str, int], datetime | None]:
-        """Until when this request was let through what; read only where something is in the way."""
+        """The end time of each of the request's overrides. Loaded only if a restriction applies."""
         if self.change_request is None:
             return {}
-        found = rows_of(_LET_THROUGH, {"change_request": self.change_request}, binary=True)
-        return {(what, pk): until for what, pk, until in found}
+        rows = rows_of(_LET_THROUGH, {"change_request": self.change_request}, binary=True)
+        return {(kind, pk): until for kind, pk, until in rows}
 
 
 def _next_start(windows: Iterable[Entry], after: datetime) -> datetime | None:
-    coming = (window.after(after) for window in windows)
-    return min((span.starts for span in coming if span), default=None)
+    upcoming = (window.after(after) for window in windows)
+    return min((span.starts for span in upcoming if span), default=None)
 
 
 def _gaps(windows: Iterable[Entry], since: datetime) -> Iterator[Span]:
@@ -280,34 +289,34 @@ def _gaps(windows: Iterable[Entry], since: datetime) -> Iterator[Span]:
 
 
 def calendar_of(environment: Environment, *, at: datetime) -> Calendar:
-    """Return what stands there for any planned change; one query."""
+    """Load an environment's restrictions for promotions, in one query."""
     return calendars_of([environment], at=at)[environment.pk]
 
 
 def calendars_of(environments: Iterable[Environment], *, at: datetime) -> dict[int, Calendar]:
-    """Return the same of each environment, by its id; one query for all."""
+    """Load the restrictions for promotions by environment ID, in one query."""
     return _calendars(environments, ChangeKind.PROMOTION, at)
 
 
 def calendar_for(change_request: ChangeRequest, *, at: datetime) -> Calendar:
-    """Return the same for this change request: its kind, and what it was let through."""
-    place = change_request.environment
-    calendar = _calendars([place], change_request.kind, at)[place.pk]
+    """Load the restrictions for a change request, considering its kind and its overrides."""
+    environment = change_request.environment
+    calendar = _calendars([environment], change_request.kind, at)[environment.pk]
     return replace(calendar, change_request=change_request.pk)
 
 
 def _calendars(environments: Iterable[Environment], kind: str, at: datetime) -> dict[int, Calendar]:
-    places = {each.pk: each for each in environments}
-    found = _entries(places, kind, at, at + _AHEAD)
+    environments_by_id = {environment.pk: environment for environment in environments}
+    entries = _entries(environments_by_id, kind, at, at + _AHEAD)
     return {
         pk: Calendar(
-            place.name,
-            tuple(found[pk]),
+            environment.name,
+            tuple(entries[pk]),
             kind=kind,
             known_until=at + _AHEAD,
             read_all=partial(_all_entries, pk, kind, at),
         )
-        for pk, place in places.items()
+        for pk, environment in environments_by_id.items()
     }
 
 
@@ -318,8 +327,8 @@ def _all_entries(environment: int, kind: str, at: datetime) -> list[Entry]:
 def _entries(
     environments: Iterable[int], kind: str, at: datetime, until: datetime
 ) -> Mapping[int, list[Entry]]:
-    asked = {"environments": list(environments), "change": kind, "at": at, "until": until}
-    found = defaultdict(list)
-    for entry in map(Entry._make, rows_of(_STANDING, asked, binary=True)):
-        found[entry.environment].append(entry)
-    return found
+    params = {"environments": list(environments), "change": kind, "at": at, "until": until}
+    entries = defaultdict(list)
+    for entry in map(Entry._make, rows_of(_STANDING, params, binary=True)):
+        entries[entry.environment].append(entry)
+    return entries

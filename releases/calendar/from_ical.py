@@ -1,8 +1,8 @@
-"""Freezes out of a calendar that another program wrote: iCalendar, RFC 5545, by the library of that name.
+"""Parse freezes from iCalendar (RFC 5545) files, using the icalendar library.
 
-Programs differ in what they write. Outlook calls time zones as Windows does, or as somebody typed them, and
-old versions write the characters of Windows. Google Calendar and Apple's leave days out of a series and move
-others.
+Calendar apps differ in their output. Outlook uses Windows or free-text time zone names, and old
+versions use Windows-1252. Google Calendar and Apple Calendar exclude and move single dates of a
+series.
 """
 
 import codecs
@@ -25,7 +25,7 @@ from catalog.zones import names_to_choose, zone_named
 from releases.calendar.recurrence import Span, checked_rule, end_of, parts_of, runs
 
 LARGEST: Final = 1_000_000
-"""Bytes of a calendar that is imported."""
+"""The size limit of an imported file."""
 MOST_FREEZES: Final = 500
 
 _FOLD: Final = re.compile(rb"\r?\n[ \t]")
@@ -47,8 +47,8 @@ class ImportedEvent:
 
     Attributes:
         uid: SHA-256 of the UID, which may contain an email address.
-        freezes: as ``set_period`` takes them. A series with excluded dates has one for each run between them.
-        is_complete: whether these are all its dates; if not, freezes imported earlier must stay.
+        freezes: Arguments for creating the freezes. A series is split at its excluded dates.
+        is_complete: Whether these are all its dates. If not, freezes imported earlier must stay.
     """
 
     uid: str
@@ -70,35 +70,37 @@ class ImportedCalendar:
 
 
 def read_calendar(content: bytes, *, zone: str) -> ImportedCalendar:
-    """Return the freezes that the events of a calendar describe, and the events that describe none.
+    """Parse a calendar into freezes and skipped events.
 
     Args:
-        zone: for all-day events and times without a zone, if the file has no X-WR-TIMEZONE.
+        zone: Used for all-day events and times without a zone, if the file has no X-WR-TIMEZONE.
 
     Raises:
-        InvalidInput: it is no calendar, too large, or says what no freeze can.
+        InvalidInput: The file is invalid, too large or uses an unsupported feature.
     """
     if len(content) > LARGEST:
-        _refuse(f"A calendar has at most {LARGEST:,} bytes.")
+        _refuse(f"The calendar file exceeds the limit of {LARGEST:,} bytes.")
     try:
         calendar = Calendar.from_ical(_text(content))
         components = calendar.walk("VEVENT")
     except (ValueError, KeyError, IndexError, TypeError) as error:
-        raise InvalidInput.of("file", "This is no iCalendar file.") from error
+        raise InvalidInput.of("file", "The file is not a valid iCalendar (.ics) file.") from error
     if not components:
-        _refuse("There is no event in this calendar.")
+        _refuse("The calendar contains no events.")
     for component in components:
         _refuse_unreadable(component)
-    clocks, result = _Clocks(calendar, zone), ImportedCalendar()
+    resolver, result = _Clocks(calendar, zone), ImportedCalendar()
     for uid, related in _by_uid(components).items():
-        result.events.append(_read_event(uid, related, clocks, result.skipped))
+        result.events.append(_read_event(uid, related, resolver, result.skipped))
     if (count := len(result.freezes)) > MOST_FREEZES:
-        _refuse(f"That would be {count} freezes; at most {MOST_FREEZES} are taken at once.")
+        _refuse(
+            f"The calendar contains {count} freezes. You can import at most {MOST_FREEZES} at a time."
+        )
     return result
 
 
 def freezes_in(content: bytes, *, zone: str) -> list[dict[str, Any]]:
-    """Return only the freezes of ``read_calendar``."""
+    """Parse a calendar and return only its freezes."""
     return read_calendar(content, zone=zone).freezes
 
 
@@ -139,49 +141,49 @@ def _written(component: Any, name: str) -> str:
 
 
 def _text(content: bytes) -> str:
-    """Return the characters. A line may be folded in the middle of one."""
+    """Decode the file. Lines are unfolded first, because a fold can split a multibyte character."""
     if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         return content.decode("utf-16", errors="replace")
-    whole = _FOLD.sub(b"", content)
+    unfolded = _FOLD.sub(b"", content)
     try:
-        return whole.decode("utf-8-sig")
+        return unfolded.decode("utf-8-sig")
     except UnicodeDecodeError:
-        return whole.decode("cp1252", errors="replace")
+        return unfolded.decode("cp1252", errors="replace")
 
 
 class _Clocks:
-    """By whose clocks the times of one file are told.
+    """Resolve the time zones of one file.
 
-    The library keeps a zone by its name for as long as the process lives, and two files may mean two by
-    "Customized Time Zone". So it is asked only for what stands on the wall.
+    The library caches zones by name for the lifetime of the process, but two files can define
+    "Customized Time Zone" differently. Only its naive local times are therefore used.
     """
 
-    def __init__(self, calendar: Calendar, own: str) -> None:
-        self._own = own
+    def __init__(self, calendar: Calendar, default_zone: str) -> None:
+        self._own = default_zone
         self._described = {
-            str(each.get("tzid")): each
-            for each in calendar.walk("VTIMEZONE")
-            if isinstance(each, Timezone)
+            str(component.get("tzid")): component
+            for component in calendar.walk("VTIMEZONE")
+            if isinstance(component, Timezone)
         }
         self._known: dict[str, str] = {}
         if declared := str(calendar.get("x-wr-timezone", "")).strip():
             self._own = self._place(declared)
 
-    def zone_of(self, written: Any) -> str:
-        """Return whose clocks tell a time of the file."""
-        named = str(written.params.get("TZID", ""))
-        if not named:
-            return "UTC" if getattr(written.dt, "tzinfo", None) else self._own
-        if named not in self._known:
-            self._known[named] = self._place(named)
-        return self._known[named]
+    def zone_of(self, date_property: Any) -> str:
+        """Return the IANA time zone name of a date property."""
+        tzid = str(date_property.params.get("TZID", ""))
+        if not tzid:
+            return "UTC" if getattr(date_property.dt, "tzinfo", None) else self._own
+        if tzid not in self._known:
+            self._known[tzid] = self._place(tzid)
+        return self._known[tzid]
 
-    def moment(self, written: Any) -> datetime:
-        """Return a time of the file; a whole day begins at midnight."""
-        when = written.dt
-        if not isinstance(when, datetime):
-            when = datetime.combine(when, time())
-        return when.replace(tzinfo=ZoneInfo(self.zone_of(written))).astimezone(UTC)
+    def moment(self, date_property: Any) -> datetime:
+        """Convert a date property to UTC. All-day events start at midnight."""
+        value = date_property.dt
+        if not isinstance(value, datetime):
+            value = datetime.combine(value, time())
+        return value.replace(tzinfo=ZoneInfo(self.zone_of(date_property))).astimezone(UTC)
 
     def day(self, instant: datetime) -> date | None:
         """Return the day that a UTC time stands for, if it is the start or end of one in a zone of the file.
@@ -195,64 +197,69 @@ class _Clocks:
         local = (instant.astimezone(ZoneInfo(zone)) for zone in zones)
         return next((clock.date() for clock in local if clock.time() in _DAY_BOUNDS), None)
 
-    def occurrence(self, written: Any, start: Any) -> datetime:
+    def occurrence(self, date_property: Any, start: Any) -> datetime:
         """Return the start of the occurrence that an EXDATE or RECURRENCE-ID names.
 
         Writers mix dates and times here, so the value is read in the form and zone of the series' ``start``.
         """
-        when, zone = written.dt, ZoneInfo(self.zone_of(start))
+        value, zone = date_property.dt, ZoneInfo(self.zone_of(start))
         if not isinstance(start.dt, datetime):
-            if isinstance(when, datetime):
-                is_utc = when.tzinfo and "TZID" not in written.params
-                when = (self.day(when) or when.astimezone(zone).date()) if is_utc else when.date()
-            when = datetime.combine(when, time())
-        elif not isinstance(when, datetime):
-            when = datetime.combine(when, start.dt.time())
-        elif when.tzinfo or "TZID" in written.params:
-            return self.moment(written)
-        return when.replace(tzinfo=zone).astimezone(UTC)
+            if isinstance(value, datetime):
+                is_utc = value.tzinfo and "TZID" not in date_property.params
+                value = (
+                    (self.day(value) or value.astimezone(zone).date()) if is_utc else value.date()
+                )
+            value = datetime.combine(value, time())
+        elif not isinstance(value, datetime):
+            value = datetime.combine(value, start.dt.time())
+        elif value.tzinfo or "TZID" in date_property.params:
+            return self.moment(date_property)
+        return value.replace(tzinfo=zone).astimezone(UTC)
 
-    def _place(self, named: str) -> str:
-        """Return the zone by its name, by that of Windows, or else one whose clocks are the same."""
-        # Some write /example.org/Europe/Berlin, to be unique in the world.
-        parts = named.strip("/").split("/")
+    def _place(self, tzid: str) -> str:
+        """Resolve an IANA or Windows zone name, or else find a zone with the same offsets."""
+        # Some apps use globally unique IDs such as /example.org/Europe/Berlin.
+        parts = tzid.strip("/").split("/")
         for number in range(len(parts)):
-            if zone_named(known := "/".join(parts[number:])):
-                return known
-        if named in WINDOWS_TO_OLSON:
-            return WINDOWS_TO_OLSON[named]
-        described = self._described.get(named)
-        wanted = _offsets(described.to_tz(lookup_tzid=False)) if described else None
-        places = (self._own, *names_to_choose()) if wanted else ()
-        same = next((place for place in places if _offsets(ZoneInfo(place)) == wanted), None)
-        if same is None:
-            _refuse(f"Nobody knows the time zone {named!r:.80}. They are called Europe/Berlin.")
-        return same
+            if zone_named(zone_name := "/".join(parts[number:])):
+                return zone_name
+        if tzid in WINDOWS_TO_OLSON:
+            return WINDOWS_TO_OLSON[tzid]
+        definition = self._described.get(tzid)
+        offsets = _offsets(definition.to_tz(lookup_tzid=False)) if definition else None
+        candidates = (self._own, *names_to_choose()) if offsets else ()
+        match = next(
+            (candidate for candidate in candidates if _offsets(ZoneInfo(candidate)) == offsets),
+            None,
+        )
+        if match is None:
+            _refuse(f"Unknown time zone {tzid!r:.80}. Use an IANA name such as Europe/Berlin.")
+        return match
 
 
-def _offsets(clocks: tzinfo) -> list[timedelta | None]:
-    """Return how far the clocks are from UTC in each week of a year: that tells one place from another."""
-    noon = timezone.now().replace(hour=12, minute=0, second=0, microsecond=0, tzinfo=clocks)
+def _offsets(zone: tzinfo) -> list[timedelta | None]:
+    """Return the UTC offset for each week of the next year, as a fingerprint of the zone."""
+    noon = timezone.now().replace(hour=12, minute=0, second=0, microsecond=0, tzinfo=zone)
     return [(noon + timedelta(weeks=week)).utcoffset() for week in range(_WEEKS_COMPARED)]
 
 
 def _read_event(
-    uid: str, related: Sequence[Any], clocks: _Clocks, skipped: list[SkippedEvent]
+    uid: str, related: Sequence[Any], resolver: _Clocks, skipped: list[SkippedEvent]
 ) -> ImportedEvent:
     series: Any = next((component for component in related if "recurrence-id" not in component), {})
     moved = [component["recurrence-id"] for component in related if "recurrence-id" in component]
     event = ImportedEvent(uid, is_complete=bool(series))
     for component in related:
         name = _title(component) or _title(series) or "Untitled event"
-        starts = clocks.moment(component["dtstart"]) if "dtstart" in component else None
+        starts = resolver.moment(component["dtstart"]) if "dtstart" in component else None
         if any(str(part.get("status", "")).upper() == "CANCELLED" for part in (component, series)):
-            skipped.append(SkippedEvent(name, starts, "The event is cancelled."))
-        elif problem := _problem(component, clocks):
+            skipped.append(SkippedEvent(name, starts, "The event is canceled."))
+        elif problem := _problem(component, resolver):
             skipped.append(SkippedEvent(name, starts, problem))
             event.is_complete = False  # a broken revision must not remove a freeze
         else:
             reason = str(component.get("description") or series.get("description", "")).strip()
-            times = list(_future_times(component, name, clocks, moved))
+            times = list(_future_times(component, name, resolver, moved))
             event.freezes += [
                 {"name": name, "reason": reason[:2000] or name, **run} for run in times
             ]
@@ -261,47 +268,49 @@ def _read_event(
     return event
 
 
-def _problem(component: Any, clocks: _Clocks) -> str:
+def _problem(component: Any, resolver: _Clocks) -> str:
     if "dtstart" not in component:
         return "The event has no start."
-    first = _first_time(component, clocks)
+    first = _first_time(component, resolver)
     if first.ends is None or first.ends <= first.starts:
         return "The event has no duration, or ends before it starts."
     return ""
 
 
 def _future_times(
-    event: Any, name: str, clocks: _Clocks, moved: Sequence[Any]
+    event: Any, name: str, resolver: _Clocks, moved: Sequence[Any]
 ) -> Iterator[dict[str, Any]]:
     if "rdate" in event:
-        _refuse(f"{name}: days that are listed one by one (RDATE) need an event each.")
-    first, zone = _first_time(event, clocks), clocks.zone_of(event["dtstart"])
+        _refuse(f"{name}: RDATE is not supported. Create a separate event for each date.")
+    first, zone = _first_time(event, resolver), resolver.zone_of(event["dtstart"])
     times = [(first, "")]
     if "rrule" in event and "recurrence-id" not in event:
-        left_out = {clocks.occurrence(day, event["dtstart"]) for day in (*_excluded(event), *moved)}
+        excluded = {
+            resolver.occurrence(day, event["dtstart"]) for day in (*_excluded(event), *moved)
+        }
         try:
-            rule = checked_rule(_rule(event, clocks), first.starts, zone)
+            rule = checked_rule(_rule(event, resolver), first.starts, zone)
         except InvalidInput as error:
             _refuse(f"{name}: {error.sentence}")
-        times = list(runs(rule, zone, first, left_out))
-    for span, again in times:
+        times = list(runs(rule, zone, first, excluded))
+    for span, recurrence in times:
         ends = span.ends or span.starts
-        over = end_of(again, zone, span.starts, ends) if again else ends
-        if over is None or over > timezone.now():
+        last_end = end_of(recurrence, zone, span.starts, ends) if recurrence else ends
+        if last_end is None or last_end > timezone.now():
             yield {
                 "starts_at": span.starts,
                 "ends_at": ends,
-                "recurrence": again,
+                "recurrence": recurrence,
                 "time_zone": zone,
             }
 
 
-def _rule(event: Any, clocks: _Clocks) -> str:
-    """Return the RRULE; that of an all-day series ends with a day, wherever it is imported."""
+def _rule(event: Any, resolver: _Clocks) -> str:
+    """Return the RRULE. UNTIL of an all-day series becomes a date, so that it works in any time zone."""
     parts = parts_of(event["rrule"].to_ical().decode())
     if parts.get("UNTIL", "").endswith("Z") and not isinstance(event["dtstart"].dt, datetime):
         with suppress(OverflowError):
-            if day := clocks.day(datetime.fromisoformat(parts["UNTIL"])):
+            if day := resolver.day(datetime.fromisoformat(parts["UNTIL"])):
                 parts["UNTIL"] = f"{day:%Y%m%d}"
     return ";".join(f"{name}={value}" for name, value in parts.items())
 
@@ -312,21 +321,24 @@ def _refuse_unreadable(event: Any) -> None:
     for broken, _ in event.errors:
         if str(broken).lower() in {*timing, "exdate"}:
             _refuse(f"{name}: {broken} has an invalid value. Correct it and import the file again.")
-    for once in timing:
-        if isinstance(event.get(once), list):
-            _refuse(f"{name}: {once.upper()} stands there more than once; make an event of each.")
+    for property_name in timing:
+        if isinstance(event.get(property_name), list):
+            _refuse(
+                f"{name}: {property_name.upper()} appears more than once. Create a separate event "
+                "for each value."
+            )
     if "recurrence-id" in event and "RANGE" in event["recurrence-id"].params:
         _refuse(f"{name}: RANGE=THISANDFUTURE is not supported. Split the series into two events.")
 
 
-def _first_time(event: Any, clocks: _Clocks) -> Span:
+def _first_time(event: Any, resolver: _Clocks) -> Span:
     start = event["dtstart"]
-    starts = clocks.moment(start)
-    # Days are counted on the wall clock: one of them has 23 hours, and one 25.
-    local = starts.astimezone(ZoneInfo(clocks.zone_of(start)))
+    starts = resolver.moment(start)
+    # Add days in local time, because a day has 23 or 25 hours when daylight saving time changes.
+    local = starts.astimezone(ZoneInfo(resolver.zone_of(start)))
     ends = starts
     if "dtend" in event:
-        ends = clocks.moment(event["dtend"])
+        ends = resolver.moment(event["dtend"])
     elif "duration" in event:
         days, rest = divmod(event.decoded("duration"), timedelta(days=1))
         ends = (local + timedelta(days=days)).astimezone(UTC) + rest
@@ -342,5 +354,5 @@ def _excluded(event: Any) -> list[Any]:
     ]
 
 
-def _refuse(sentence: str) -> NoReturn:
-    raise InvalidInput.of("file", sentence)
+def _refuse(message: str) -> NoReturn:
+    raise InvalidInput.of("file", message)

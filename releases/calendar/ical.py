@@ -1,4 +1,4 @@
-"""The calendar as other programs read it: iCalendar, RFC 5545, by the library of that name."""
+"""Export the calendar as iCalendar (RFC 5545), using the icalendar library."""
 
 from datetime import UTC, datetime, timedelta
 from typing import Final
@@ -19,14 +19,14 @@ CONTENT_TYPE: Final = "text/calendar; charset=utf-8"
 _BACK, _AHEAD = timedelta(days=30), timedelta(days=180)
 _MOST_OF_A_DAY: Final = 100
 _SHOWN_FOR: Final = timedelta(minutes=30)
-"""How long a change is in a calendar; nobody knows it beforehand."""
+"""The duration shown for a change, since the real duration is not known in advance."""
 
 
-def calendar_file(reader: User) -> bytes:
-    """Return what the person may see of the last month and the next half year."""
+def calendar_file(user: User) -> bytes:
+    """Return the entries that the user can view, from 30 days ago to 180 days ahead."""
     now = timezone.now()
-    found = agenda_of(
-        reader,
+    agenda = agenda_of(
+        user,
         since=now - _BACK,
         until=now + _AHEAD,
         wanted=Wanted(),
@@ -37,11 +37,11 @@ def calendar_file(reader: User) -> bytes:
     calendar.add("prodid", "-//Gatehouse//Calendar//EN")
     calendar.add("version", "2.0")
     calendar.add("x-wr-calname", "Gatehouse")
-    periods = {planned.period.pk: planned.period for planned in found.periods}
+    periods = {occurrence.period.pk: occurrence.period for occurrence in agenda.periods}
     for event in (
-        *(_of_period(each, now) for each in periods.values()),
-        *(_of_lock(each, now) for each in found.locks),
-        *(_of_change(each) for each in found.changes),
+        *(_of_period(period, now) for period in periods.values()),
+        *(_of_lock(lock, now) for lock in agenda.locks),
+        *(_of_change(change) for change in agenda.changes),
     ):
         event.add("dtstamp", now)
         calendar.add_component(event)
@@ -72,19 +72,23 @@ def _of_period(period: Period, now: datetime) -> Event:
         period.reason,
     )
     if period.recurrence:
-        lifted, over = period.lifted_at, period.over_at
-        is_cut_short = lifted is not None and (over is None or lifted < over)
-        rule = until(period.recurrence, lifted) if lifted and is_cut_short else period.recurrence
+        removed_at, last_end = period.lifted_at, period.over_at
+        is_cut_short = removed_at is not None and (last_end is None or removed_at < last_end)
+        rule = (
+            until(period.recurrence, removed_at)
+            if removed_at and is_cut_short
+            else period.recurrence
+        )
         event.add("rrule", vRecur.from_ical(rule))
     return event
 
 
 def _of_lock(lock: Lock, now: datetime) -> Event:
-    where = f"{lock.environment.project.name} {lock.environment.name}"
+    location = f"{lock.environment.project.name} {lock.environment.name}"
     ends = min(filter(None, (lock.until, lock.unlocked_at)), default=now + timedelta(days=1))
     return _event(
         f"lock-{lock.pk}",
-        f"Locked: {where}",
+        f"Locked: {location}",
         lock.locked_at,
         max(ends, lock.locked_at),
         lock.reason,

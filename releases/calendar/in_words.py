@@ -1,4 +1,4 @@
-"""A rule of RFC 5545 as people say it: ``every Friday``, ``the last Friday of every month``."""
+"""Describe an RFC 5545 rule in English, such as ``every Friday`` or ``every month on the last day``."""
 
 from collections.abc import Callable, Mapping
 from datetime import datetime
@@ -28,29 +28,29 @@ Parts: TypeAlias = dict[str, str]
 
 
 def rule_in_words(rule: str, first: datetime) -> str:
-    """Return how it repeats; the rule itself where no words of ours fit.
+    """Describe a recurrence rule, or return it unchanged if it is too complex.
 
     Args:
-        first: when it begins first, by its own clocks: a rule may leave the day to that.
+        first: The first start in local time, which supplies the day if the rule omits it.
     """
     parts = parts_of(rule)
-    again, every = parts.pop("FREQ"), int(parts.pop("INTERVAL", "1"))
+    frequency, interval = parts.pop("FREQ"), int(parts.pop("INTERVAL", "1"))
     last, count = parts.pop("UNTIL", ""), parts.pop("COUNT", "")
     parts.pop("WKST", None)
-    unit, days_of = _SAID[again]
-    days = days_of(parts, first)
+    unit, describe_days = _SAID[frequency]
+    days = describe_days(parts, first)
     if days is None or parts:
         return rule
-    often = f"every {unit}" if every == 1 else f"every {every} {unit}s"
-    if again == "WEEKLY" and every == 1:
-        often, days = days if days == _WORKDAYS[1] else f"every {days}", ""
-    words = f"{often} on {days}" if days else often
+    repetition = f"every {unit}" if interval == 1 else f"every {interval} {unit}s"
+    if frequency == "WEEKLY" and interval == 1:
+        repetition, days = days if days == _WORKDAYS[1] else f"every {days}", ""
+    description = f"{repetition} on {days}" if days else repetition
     if count:
-        words += f", {count} times"
+        description += f", {count} times"
     if last:
         until = datetime.fromisoformat(last).astimezone(first.tzinfo)
-        words += f", last on {until.day} {until:%b %Y}"
-    return words
+        description += f", until {until.day} {until:%b %Y}"
+    return description
 
 
 def _daily(parts: Parts, _first: datetime) -> str | None:
@@ -58,24 +58,24 @@ def _daily(parts: Parts, _first: datetime) -> str | None:
 
 
 def _weekly(parts: Parts, first: datetime) -> str | None:
-    named = parts.pop("BYDAY", "")
-    if named == _WORKDAYS[0]:
+    by_day = parts.pop("BYDAY", "")
+    if by_day == _WORKDAYS[0]:
         return _WORKDAYS[1]
-    days = [_DAYS.get(day, "") for day in named.split(",")] if named else [f"{first:%A}"]
+    days = [_DAYS.get(day, "") for day in by_day.split(",")] if by_day else [f"{first:%A}"]
     return " and ".join(filter(None, (", ".join(days[:-1]), days[-1]))) if all(days) else None
 
 
 def _monthly(parts: Parts, first: datetime) -> str | None:
-    named = parts.pop("BYDAY", "")
-    if named:
-        # The last Friday is -1FR, or FR of which the last one counts.
-        which = parts.pop("BYSETPOS", "") if named in _DAYS else named[:-2]
-        day = _DAYS.get(named[-2:])
-        return f"the {_WHICH[which]} {day}" if which in _WHICH and day else None
-    on = parts.pop("BYMONTHDAY", str(first.day))
-    if on.isdecimal():
-        return f"the {_nth(int(on))}"
-    return "the last day" if on == "-1" else None
+    by_day = parts.pop("BYDAY", "")
+    if by_day:
+        # The last Friday is written as BYDAY=-1FR, or as BYDAY=FR with BYSETPOS=-1.
+        position = parts.pop("BYSETPOS", "") if by_day in _DAYS else by_day[:-2]
+        day = _DAYS.get(by_day[-2:])
+        return f"the {_WHICH[position]} {day}" if position in _WHICH and day else None
+    month_day = parts.pop("BYMONTHDAY", str(first.day))
+    if month_day.isdecimal():
+        return f"the {_nth(int(month_day))}"
+    return "the last day" if month_day == "-1" else None
 
 
 def _yearly(parts: Parts, first: datetime) -> str | None:
@@ -94,9 +94,9 @@ _SAID: Final[Mapping[str, tuple[str, Callable[[Parts, datetime], str | None]]]] 
     "MONTHLY": ("month", _monthly),
     "YEARLY": ("year", _yearly),
 }
-"""What each frequency is called, and what takes the days out of the parts: None if they cannot be said."""
+"""The unit of each frequency, and a function that consumes and describes the day parts or returns None."""
 
 
 def _nth(number: int) -> str:
-    ending = {1: "st", 2: "nd", 3: "rd"}.get(number % 10, "th")
-    return f"{number}{'th' if 11 <= number % 100 <= 13 else ending}"  # noqa: PLR2004 -- 11th to 13th
+    suffix = {1: "st", 2: "nd", 3: "rd"}.get(number % 10, "th")
+    return f"{number}{'th' if 11 <= number % 100 <= 13 else suffix}"  # noqa: PLR2004 -- 11th to 13th

@@ -1,4 +1,4 @@
-"""What freezes and change windows have to hold, who may set which, and how they read in the log."""
+"""Validation, permissions and audit facts for freezes and change windows."""
 
 from collections.abc import Iterable, Mapping
 from datetime import datetime
@@ -14,38 +14,41 @@ from releases.calendar.recurrence import checked_rule, end_of
 from releases.models import ChangeKind, Period, PeriodKind
 
 LET_THROUGH: Final = (ChangeKind.ROLLBACK, ChangeKind.EMERGENCY)
-"""Kinds of change that a freeze may let through."""
+"""The change kinds that a freeze can exempt."""
 
 TOLD: Final = (
     "name", "starts_at", "ends_at", "recurrence", "time_zone", "projects", "tiers", "environments",
     "allows", "under_way",
 )  # fmt: skip
-"""What an entry of the log says of one; the reason is kept apart, as it may name people."""
+"""The fields recorded in the audit log.
+
+The reason is stored separately because it can contain personal data.
+"""
 
 
 def require_scope(project_ids: Iterable[int], by: User) -> None:
-    """Let only those go on who may set it there.
+    """Check that the user can manage the calendar of these projects, or of all if none are given.
 
     Raises:
-        NotPermitted: without ``manage_calendar`` in each project, or ``manage_whole_calendar`` for all.
+        NotPermitted: The user lacks ``manage_calendar`` in a project, or ``manage_whole_calendar``.
     """
-    wanted = list(project_ids)
-    if not wanted:
+    ids = list(project_ids)
+    if not ids:
         require_portal(PortalPermission.MANAGE_WHOLE_CALENDAR, by)
-    for project in Project.objects.filter(pk__in=wanted).order_by("pk"):
+    for project in Project.objects.filter(pk__in=ids).order_by("pk"):
         require(Permission.MANAGE_CALENDAR, by, project)
 
 
-def fill_in(period: Period, asked: Mapping[str, Any]) -> None:
-    """Put what was asked into the row, and check all of it.
+def fill_in(period: Period, values: Mapping[str, Any]) -> None:
+    """Assign the values to the period and validate it.
 
     Args:
-        asked: the row's fields, and ``projects`` and ``environments`` for its scope.
+        values: Model fields, plus ``projects`` and ``environments`` for the scope.
 
     Raises:
-        InvalidInput: a field does not fit, or the whole makes no sense.
+        InvalidInput: A value or a combination of values is invalid.
     """
-    for name, value in asked.items():
+    for name, value in values.items():
         if name == "projects":
             period.project_ids = sorted({project.pk for project in value})
         elif name == "environments":
@@ -57,12 +60,12 @@ def fill_in(period: Period, asked: Mapping[str, Any]) -> None:
     refuse(complaints_of(period, "name", "reason", "time_zone", "tiers", "under_way"))
     _check_allows(period)
     _check_environments(period)
-    if any(name in asked for name in Period.TIMES):
+    if any(name in values for name in Period.TIMES):
         _check_times(period)
 
 
 def facts_of(period: Period) -> dict[str, Any]:
-    """Return what it says, for the log: before and after a change."""
+    """Return the period's fields for the audit log."""
     slugs = Project.objects.filter(pk__in=period.project_ids).order_by("slug")
     return {
         "name": period.name,
@@ -79,62 +82,74 @@ def facts_of(period: Period) -> dict[str, Any]:
 
 
 def times_in_words(period: Period) -> str:
-    """Return when it holds, as a part of a sentence."""
+    """Describe the period's schedule as a sentence fragment."""
     starts = f"{period.starts_at:%Y-%m-%d %H:%M} UTC"
     if period.ends_at is None:
-        return f"from {starts} until it is lifted"
-    again = f", again by {period.recurrence} in {period.time_zone}" if period.recurrence else ""
-    return f"from {starts} until {period.ends_at:%Y-%m-%d %H:%M} UTC{again}"
+        return f"from {starts} until it is removed"
+    repetition = (
+        f", repeating by the rule {period.recurrence} in {period.time_zone}"
+        if period.recurrence
+        else ""
+    )
+    return f"from {starts} until {period.ends_at:%Y-%m-%d %H:%M} UTC{repetition}"
 
 
 def scope_in_words(facts: Mapping[str, Any]) -> str:
-    """Return for what it holds, such as ``payments: production``."""
-    where = ", ".join(facts["projects"]) or "every project"
-    what = " · ".join(", ".join(facts[name]) for name in ("tiers", "environments") if facts[name])
-    return f"{where}: {what}" if what else where
+    """Describe the scope, such as ``payments: production``."""
+    projects = ", ".join(facts["projects"]) or "all projects"
+    environments = " · ".join(
+        ", ".join(facts[name]) for name in ("tiers", "environments") if facts[name]
+    )
+    return f"{projects}: {environments}" if environments else projects
 
 
-def _moment(moment: datetime | None) -> str | None:
-    return f"{moment:%Y-%m-%dT%H:%M:%SZ}" if moment else None
+def _moment(timestamp: datetime | None) -> str | None:
+    return f"{timestamp:%Y-%m-%dT%H:%M:%SZ}" if timestamp else None
 
 
 def _check_allows(period: Period) -> None:
     unknown = sorted(set(period.allows) - set(LET_THROUGH))
     if unknown or (period.allows and period.kind != PeriodKind.FREEZE):
-        raise InvalidInput.of("allows", f"A freeze may let through {' and '.join(LET_THROUGH)}.")
+        raise InvalidInput.of(
+            "allows",
+            f"Only freezes can have exemptions, and only for {' and '.join(LET_THROUGH)} changes.",
+        )
 
 
 def _check_environments(period: Period) -> None:
-    """A name that no environment has would hold nothing, and nobody would notice."""
+    """Reject unknown environment names, which would silently restrict nothing."""
     if not period.environment_names:
         return
-    places = Environment.objects.called(period.environment_names)
+    environments = Environment.objects.called(period.environment_names)
     if period.project_ids:
-        places = places.filter(project__in=period.project_ids)
+        environments = environments.filter(project__in=period.project_ids)
     missing = sorted(
-        set(period.environment_names) - {name for each in places for name in each.names}
+        set(period.environment_names)
+        - {name for environment in environments for name in environment.names}
     )
     if missing:
-        raise InvalidInput.of("environments", f"No environment there is called {missing[0]!r:.80}.")
+        raise InvalidInput.of(
+            "environments", f"The selected projects have no environment named {missing[0]!r:.80}."
+        )
 
 
 def _check_times(period: Period) -> None:
-    # Of other types than moments; the messages are the fields' own.
+    # Reject values that are not timestamps, using the model fields' own messages.
     check_fields(period, "starts_at", "ends_at")
     period.starts_at = period.starts_at.replace(microsecond=0)
     starts, ends = period.starts_at, period.ends_at
     if ends is None:
         if period.recurrence or period.kind != PeriodKind.FREEZE:
             raise InvalidInput.of(
-                "ends_at", "Say when it ends; only a freeze may last until lifted."
+                "ends_at", "Enter an end time. Only a one-time freeze can be open-ended."
             )
         period.over_at = None
         return
     if ends <= starts:
-        raise InvalidInput.of("ends_at", "It ends before it begins.")
+        raise InvalidInput.of("ends_at", "The end must be after the start.")
     period.over_at = ends
     if period.recurrence:
         period.recurrence = checked_rule(period.recurrence, starts, period.time_zone)
         period.over_at = end_of(period.recurrence, period.time_zone, starts, ends)
     if period.over_at is not None and period.over_at <= timezone.now():
-        raise InvalidInput.of("ends_at", "It would be over already.")
+        raise InvalidInput.of("ends_at", "The end is in the past. Enter a future time.")

@@ -1,7 +1,8 @@
-"""When a period recurs: a rule of RFC 5545, read by dateutil, by the clocks of the period's own time zone.
+"""Expand RFC 5545 recurrence rules with dateutil, in the period's own time zone.
 
-"Friday 16:00 to Monday 06:00" stays so when the clocks change in between: start and end are both times of
-those clocks. A start that the clocks skip comes as much later as they skip, as the RFC has it.
+Start and end are both local times, so "Friday 16:00 to Monday 06:00" is unaffected by daylight
+saving time. A start that falls in a skipped hour moves forward by the length of the gap, as the RFC
+specifies.
 """
 
 import re
@@ -18,7 +19,7 @@ from dateutil.rrule import rrulestr
 from catalog.errors import InvalidInput
 
 MOST_TIMES: Final = 1000
-"""In a rule that counts. One that never ends may recur for ever."""
+"""The limit for COUNT. A rule without COUNT or UNTIL repeats indefinitely."""
 
 _KNOWN: Final = frozenset(
     {
@@ -31,49 +32,49 @@ _UNTIL: Final = re.compile(r"(\d{8})(?:T(\d{6})(Z?))?")
 
 
 _SKIPPED: Final = timedelta(hours=3)
-"""More than any clock was ever put back at once."""
+"""Larger than any daylight saving time shift."""
 _UNTIL_THEN: Final = timedelta(microseconds=1)
-"""Makes an end part of what lies before it."""
+"""Added to an exclusive end to make it inclusive."""
 
 
 class Span(NamedTuple):
-    """From when until when, the end not included; without an end for ever."""
+    """A time range with an exclusive end. Open-ended if ``ends`` is None."""
 
     starts: datetime
     ends: datetime | None
 
 
 class Series:
-    """The times of one rule in order, worked out as far as anybody has asked."""
+    """The occurrences of a rule in order, computed lazily and cached."""
 
     def __init__(self, rule: str, zone: str, starts_at: datetime, ends_at: datetime) -> None:
         first = starts_at.astimezone(ZoneInfo(zone))
         last = ends_at.astimezone(first.tzinfo)
-        by_the_clock = last.replace(tzinfo=None) - first.replace(tzinfo=None)
-        self._length = by_the_clock if by_the_clock > timedelta() else ends_at - starts_at
+        local_duration = last.replace(tzinfo=None) - first.replace(tzinfo=None)
+        self._length = local_duration if local_duration > timedelta() else ends_at - starts_at
         self._coming: Iterator[datetime] = iter(rrulestr(rule, dtstart=first))
         self._starts: list[datetime] = []
         self._spans: list[Span] = []
-        self._lock = Lock()  # a generator serves one thread at a time
+        self._lock = Lock()  # generators are not thread-safe
 
-    def at(self, moment: datetime) -> Span | None:
-        """Return the time that the moment lies in; of several the one that ends last."""
-        found, ends = None, moment
-        for number in range(self._known(moment) - 1, -1, -1):
+    def at(self, timestamp: datetime) -> Span | None:
+        """Return the occurrence that contains the timestamp. If several do, the one that ends last."""
+        match, ends = None, timestamp
+        for number in range(self._known(timestamp) - 1, -1, -1):
             span = self._spans[number]
-            if span.starts + self._length + _SKIPPED <= moment:
+            if span.starts + self._length + _SKIPPED <= timestamp:
                 break
             if span.ends and span.ends > ends:
-                found, ends = span, span.ends
-        return found
+                match, ends = span, span.ends
+        return match
 
-    def after(self, moment: datetime) -> Span | None:
-        """Return the next time that begins later."""
-        known = self._known(moment)
-        return self._spans[known] if known < len(self._spans) else None
+    def after(self, timestamp: datetime) -> Span | None:
+        """Return the first occurrence that starts after the timestamp."""
+        index = self._known(timestamp)
+        return self._spans[index] if index < len(self._spans) else None
 
     def between(self, since: datetime, until: datetime) -> list[Span]:
-        """Return the times of which a part lies there."""
+        """Return the occurrences that overlap the range."""
         return [
             span
             for span in self._spans[: self._known(until)]
@@ -81,19 +82,19 @@ class Series:
         ]
 
     def last(self) -> Span | None:
-        """Return the last time of a rule that counts."""
+        """Return the last occurrence of a rule that has a COUNT."""
         self._known(datetime.max.replace(tzinfo=UTC))
         return self._spans[-1] if self._spans else None
 
-    def _known(self, moment: datetime) -> int:
-        """Return how many begin until the moment; one more is worked out."""
-        if not self._starts or self._starts[-1] <= moment:
-            self._work_out(moment)
-        return bisect_right(self._starts, moment)
+    def _known(self, timestamp: datetime) -> int:
+        """Count the occurrences that start by the timestamp, and compute one more."""
+        if not self._starts or self._starts[-1] <= timestamp:
+            self._work_out(timestamp)
+        return bisect_right(self._starts, timestamp)
 
-    def _work_out(self, moment: datetime) -> None:
+    def _work_out(self, timestamp: datetime) -> None:
         with self._lock:
-            while not self._starts or self._starts[-1] <= moment:
+            while not self._starts or self._starts[-1] <= timestamp:
                 start = next(self._coming, None)
                 if start is None:
                     return
@@ -102,31 +103,34 @@ class Series:
 
     def _span(self, start: datetime) -> Span:
         starts, ends = start.astimezone(UTC), (start + self._length).astimezone(UTC)
-        # Both may lie in the hour that the clocks skip.
+        # Start and end can both fall in the hour that daylight saving time skips.
         return Span(starts, ends if ends > starts else starts + self._length)
 
 
 @lru_cache(maxsize=8192)
 def series(rule: str, zone: str, starts_at: datetime, ends_at: datetime) -> Series:
-    """Return the times of the rule; each process works them out once."""
+    """Return the rule's occurrences, cached per process."""
     return Series(rule, zone, starts_at, ends_at)
 
 
-def checked_rule(typed: str, starts_at: datetime, zone: str) -> str:
-    """Return the rule as it is kept.
+def checked_rule(text: str, starts_at: datetime, zone: str) -> str:
+    """Validate a rule and return its normalized form.
 
     Raises:
-        InvalidInput: it is none, it recurs more often than daily, or the first time does not fit it.
+        InvalidInput: The rule is invalid, repeats more often than daily or does not match the
+            start.
     """
-    parts = parts_of(typed)
+    parts = parts_of(text)
     unknown = sorted(parts.keys() - _KNOWN)
     if unknown:
-        _refuse(f"{unknown[0][:20]} is not possible here; known are {', '.join(sorted(_KNOWN))}.")
+        _refuse(
+            f"The rule part {unknown[0][:20]} is not supported. Supported parts: {', '.join(sorted(_KNOWN))}."
+        )
     if parts.get("FREQ") not in _FREQUENCIES:
-        _refuse(f"Say how often, as FREQ={' or FREQ='.join(_FREQUENCIES)}.")
-    for name, most in (("INTERVAL", 1000), ("COUNT", MOST_TIMES)):
-        if name in parts and not _is_number(parts[name], most):
-            _refuse(f"{name} is a number from 1 to {most}.")
+        _refuse(f"The rule must contain FREQ={' or FREQ='.join(_FREQUENCIES)}.")
+    for name, maximum in (("INTERVAL", 1000), ("COUNT", MOST_TIMES)):
+        if name in parts and not _is_number(parts[name], maximum):
+            _refuse(f"{name} must be a number from 1 to {maximum}.")
     first = starts_at.astimezone(ZoneInfo(zone))
     if "UNTIL" in parts:
         parts["UNTIL"] = _until(parts["UNTIL"], first)
@@ -136,7 +140,7 @@ def checked_rule(typed: str, starts_at: datetime, zone: str) -> str:
 
 
 def end_of(rule: str, zone: str, starts_at: datetime, ends_at: datetime) -> datetime | None:
-    """Return from when on nothing of it comes any more; None if it never ends."""
+    """Return a time by which the last occurrence has ended, or None if the rule never ends."""
     parts = parts_of(rule)
     if "UNTIL" in parts:
         return datetime.fromisoformat(parts["UNTIL"]) + (ends_at - starts_at) + _SKIPPED
@@ -145,102 +149,109 @@ def end_of(rule: str, zone: str, starts_at: datetime, ends_at: datetime) -> date
 
 
 def runs(
-    rule: str, zone: str, first: Span, left_out: Collection[datetime]
+    rule: str, zone: str, first: Span, excluded: Collection[datetime]
 ) -> Iterator[tuple[Span, str]]:
-    """Yield what is left of a rule without some of its times: the first time and the rule of each run.
+    """Split a series at excluded dates, yielding the first occurrence and the rule of each run.
 
     Args:
-        rule: as ``checked_rule`` returns it.
-        left_out: when the times begin that do not come.
+        rule: A rule from ``normalize_rule``.
+        excluded: The start times of the excluded occurrences.
     """
     if first.ends is None:
-        raise ValueError("What recurs has an end each time.")
-    times, begins = series(rule, zone, first.starts, first.ends), first
-    for gone in sorted(left_out):
-        run = _begun(times, begins, gone)
-        if not run or run[-1].starts != gone:
-            continue  # it is none of them
+        raise ValueError("A recurring period must have an end time.")
+    occurrences, run_start = series(rule, zone, first.starts, first.ends), first
+    for excluded_start in sorted(excluded):
+        run = _begun(occurrences, run_start, excluded_start)
+        if not run or run[-1].starts != excluded_start:
+            continue  # not an occurrence of this rule
         if run[:-1]:
-            yield begins, _ending_with(run[:-1], rule)
-        after = times.after(gone)
+            yield run_start, _ending_with(run[:-1], rule)
+        after = occurrences.after(excluded_start)
         if after is None:
             return
-        begins = after
-    last = times.last() if "COUNT" in parts_of(rule) and begins != first else None
-    yield begins, _ending_with(_begun(times, begins, last.starts), rule) if last else rule
+        run_start = after
+    last = occurrences.last() if "COUNT" in parts_of(rule) and run_start != first else None
+    yield (
+        run_start,
+        _ending_with(_begun(occurrences, run_start, last.starts), rule) if last else rule,
+    )
 
 
-def _begun(times: Series, since: Span, until: datetime) -> list[Span]:
-    found = times.between(since.starts, until + _UNTIL_THEN)
-    return [span for span in found if span.starts >= since.starts]
+def _begun(occurrences: Series, since: Span, until: datetime) -> list[Span]:
+    spans = occurrences.between(since.starts, until + _UNTIL_THEN)
+    return [span for span in spans if span.starts >= since.starts]
 
 
 def _ending_with(run: Sequence[Span], rule: str) -> str:
-    """Return the rule for exactly these times; none for a single one."""
+    """Return a rule for exactly these occurrences, or an empty string if there is only one."""
     return until(rule, run[-1].starts) if len(run) > 1 else ""
 
 
-def until(rule: str, moment: datetime) -> str:
-    """Return the rule without what begins later."""
+def until(rule: str, timestamp: datetime) -> str:
+    """Return the rule without the occurrences that start after the timestamp."""
     parts = parts_of(rule)
     parts.pop("COUNT", None)
-    parts["UNTIL"] = f"{moment.astimezone(UTC):%Y%m%dT%H%M%SZ}"
+    parts["UNTIL"] = f"{timestamp.astimezone(UTC):%Y%m%dT%H%M%SZ}"
     return ";".join(f"{name}={value}" for name, value in parts.items())
 
 
 def parts_of(typed: str) -> dict[str, str]:
-    """Return the parts of a rule by their names, such as ``FREQ``."""
+    """Parse a rule into its named parts, such as ``FREQ``."""
     text = typed.strip().upper().removeprefix("RRULE:")
     pairs = [part.partition("=") for part in text.split(";") if part]
     parts = {name.strip(): value.strip() for name, _, value in pairs}
     if not parts or len(parts) < len(pairs) or not all(parts.values()):
-        _refuse("This is no rule of RFC 5545, such as FREQ=WEEKLY;BYDAY=FR.")
+        _refuse("Enter a valid RFC 5545 recurrence rule, such as FREQ=WEEKLY;BYDAY=FR.")
     return parts
 
 
-def _is_number(typed: str, most: int) -> bool:
-    return typed.isascii() and typed.isdecimal() and len(typed) < 6 and 1 <= int(typed) <= most  # noqa: PLR2004 -- digits
+def _is_number(text: str, maximum: int) -> bool:
+    return text.isascii() and text.isdecimal() and len(text) < 6 and 1 <= int(text) <= maximum  # noqa: PLR2004 -- digits
 
 
-def _until(typed: str, first: datetime) -> str:
-    """Return the last moment in UTC, as dateutil wants it; a day means all of it, where the period is."""
-    found = _UNTIL.fullmatch(typed)
-    day, time, universal = found.groups() if found else ("", "", "")
-    zone = UTC if universal else first.tzinfo
+def _until(text: str, first: datetime) -> str:
+    """Convert UNTIL to UTC, as dateutil requires.
+
+    A date includes that whole day in the period's time zone.
+    """
+    match = _UNTIL.fullmatch(text)
+    day, time, is_utc = match.groups() if match else ("", "", "")
+    zone = UTC if is_utc else first.tzinfo
     try:
-        read = datetime.fromisoformat(f"{day}T{time or '235959'}").replace(tzinfo=zone)
-        until = read.astimezone(UTC)
+        local = datetime.fromisoformat(f"{day}T{time or '235959'}").replace(tzinfo=zone)
+        until = local.astimezone(UTC)
     except (ValueError, OverflowError):
-        _refuse("UNTIL is a day, such as 20271231, or a time, such as 20271231T230000Z.")
+        _refuse("UNTIL must be a date, such as 20271231, or a time, such as 20271231T230000Z.")
     if until < first:
-        _refuse("UNTIL lies before the first time.")
+        _refuse("UNTIL must not be before the start.")
     return f"{until:%Y%m%dT%H%M%SZ}"
 
 
 def _refuse_wrong_beginning(parts: Mapping[str, str], first: datetime) -> None:
-    """Refuse a rule that does not begin with the first time: others would leave that time out or add it.
+    """Reject a rule that does not match the start, because calendar apps handle that case inconsistently.
 
-    A rule that never fits, such as one for the 30th of February, is looked for until the year 9999. The
-    calendar repeats itself every 400 years, so it is asked as late as possible: that takes a second at most.
+    For a rule that never matches, such as February 30, dateutil searches until the year 9999. The
+    calendar repeats every 400 years, so the check uses the latest equivalent year and takes at most
+    a second.
     """
-    later = (9999 - first.year) // 400 * 400
+    year_shift = (9999 - first.year) // 400 * 400
     endless = ";".join(
         f"{name}={value}" for name, value in parts.items() if name not in {"UNTIL", "COUNT"}
     )
     try:
-        rule = rrulestr(endless, dtstart=first.replace(year=first.year + later))
-        found = next(iter(rule), None)
+        rule = rrulestr(endless, dtstart=first.replace(year=first.year + year_shift))
+        first_match = next(iter(rule), None)
     except (ValueError, OverflowError, IndexError, KeyError, TypeError):
-        _refuse("This is no rule of RFC 5545, such as FREQ=WEEKLY;BYDAY=FR.")
-    if found is None:
-        _refuse("No day ever fits this rule.")
-    found = found.replace(year=found.year - later)
-    if found != first.replace(microsecond=0):
+        _refuse("Enter a valid RFC 5545 recurrence rule, such as FREQ=WEEKLY;BYDAY=FR.")
+    if first_match is None:
+        _refuse("The rule does not match any date.")
+    first_match = first_match.replace(year=first_match.year - year_shift)
+    if first_match != first.replace(microsecond=0):
         _refuse(
-            f"The first time begins on {first:%A, %Y-%m-%d}, which does not fit the rule. The next day that "
-            f"does is {found:%A, %Y-%m-%d}: begin there."
+            f"The start date {first:%A, %Y-%m-%d} does not match the rule. Use the next matching "
+            f"date, {first_match:%A, %Y-%m-%d}."
         )
 
 
-def _refuse(sentence: str) -> NoReturn:
-    raise InvalidInput.of("recurrence", sentence)
+def _refuse(message: str) -> NoReturn:
+    raise InvalidInput.of("recurrence", message)

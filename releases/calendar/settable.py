@@ -1,4 +1,4 @@
-"""For what somebody may set freezes and change windows."""
+"""Determine for which projects a user can manage freezes and change windows."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -15,61 +15,61 @@ from releases.models import Period
 
 @dataclass(frozen=True)
 class Settable:
-    """For what somebody may set freezes and change windows."""
+    """A user's permissions to manage freezes and change windows."""
 
     user: User
     projects: "QuerySet[Project]"
 
     @cached_property
     def everywhere(self) -> bool:
-        """Whether for every project."""
+        """Whether the user can manage periods that apply to all projects."""
         return allowed_portal(self.user, PortalPermission.MANAGE_WHOLE_CALENDAR)
 
     @cached_property
     def anything(self) -> bool:
-        """Whether for any."""
+        """Whether the user can manage at least one calendar."""
         return self.projects.exists() or self.everywhere
 
     def require_anything(self) -> None:
-        """Let only those go on who may set one somewhere, before they have typed anything.
-
-        Raises:
-            NotPermitted: they may set none.
-        """
+        """Raise NotPermitted unless the user can manage at least one calendar."""
         if not self.anything:
             raise NotPermitted(
-                "Freezes and change windows of a project are set by whoever manages its calendar."
+                "You need permission to manage a project's calendar to create freezes and change windows."
             )
 
-    def may(self, one: Period) -> bool:
-        """Return whether this one may be changed."""
-        if not one.project_ids:
+    def may(self, period: Period) -> bool:
+        """Return whether the user can edit or remove the period."""
+        if not period.project_ids:
             return self.everywhere
-        return self._project_ids.issuperset(one.project_ids)
+        return self._project_ids.issuperset(period.project_ids)
 
     @cached_property
     def _project_ids(self) -> frozenset[int]:
         return frozenset(self.projects.values_list("pk", flat=True))
 
-    def why_not_through(self, calendar: Calendar, holding: Iterable[Holding]) -> str:
-        """Return why no change may be let through these, or nothing; locks are for whoever asks."""
-        period_ids = {hold.pk for hold in holding if hold.what != LOCK}
+    def why_not_through(self, calendar: Calendar, restrictions: Iterable[Holding]) -> str:
+        """Return why the user cannot override these restrictions, or an empty string.
+
+        Locks are not checked.
+        """
+        period_ids = {restriction.pk for restriction in restrictions if restriction.what != LOCK}
         for pk in period_ids & calendar.window_scopes.keys():
             period_ids |= {window.pk for window in calendar.window_scopes[pk]}
         for period in Period.objects.filter(pk__in=period_ids).order_by("pk"):
             if not self.may(period):
-                where = "other projects as well" if period.project_ids else "every project"
+                scope = "other projects too" if period.project_ids else "all projects"
                 return (
-                    f"The {period} is for {where}: whoever may set it there can let this through."
+                    f"The {period} applies to {scope}. Only a user who can manage all of their "
+                    "calendars can override it."
                 )
         return ""
 
 
 def set_by(user: User) -> Settable:
-    """Return for what the account may set something; the actions ask again."""
+    """Return the user's calendar permissions for display. Actions check permissions themselves."""
     projects = Project.objects.order_by("name")
     if not administers(user):
-        verb = Permission.MANAGE_CALENDAR.codename
-        grants = ProjectUserObjectPermission.objects.held_by(user, verb)
+        codename = Permission.MANAGE_CALENDAR.codename
+        grants = ProjectUserObjectPermission.objects.held_by(user, codename)
         projects = projects.filter(pk__in=grants.values("content_object_id"))
     return Settable(user, projects)

@@ -1,8 +1,8 @@
-"""Who writes the calendar and who begins a deployment take turns, so that a freeze is set before or after.
+"""Serialize calendar writes with deployment starts, so that a freeze takes effect either before or after.
 
-The claim takes its turn first of all, together with other claims. Whoever sets or lifts something waits for
-the claims that are going on, which take milliseconds, and the next ones see what was set. PostgreSQL's
-advisory locks end with the transaction.
+A worker takes the shared lock first when it claims a deployment. Writers take the exclusive lock
+and wait a few milliseconds for claims in progress, and later claims see the write. PostgreSQL
+releases these advisory locks when the transaction ends.
 """
 
 from typing import Final
@@ -10,16 +10,16 @@ from typing import Final
 from django.db import connection
 
 _KEY: Final = 0x6361_6C65_6E64_6172
-"""``calendar`` in ASCII: any number that nobody else takes."""
+"""``calendar`` in ASCII. Any unique number would do."""
 
 
 def write_calendar() -> None:
-    """Wait for the claims that are going on, and let others wait until this transaction ends."""
+    """Wait for claims in progress, and block new ones until this transaction ends."""
     _take("pg_advisory_xact_lock")
 
 
 def read_calendar_to_begin() -> None:
-    """Let nobody change the calendar until this transaction ends."""
+    """Block calendar writes until this transaction ends."""
     _take("pg_advisory_xact_lock_shared")
 
 

@@ -1,4 +1,4 @@
-"""How model cards stand at a moment, as gates read them."""
+"""The state of model cards at a point in time, as input for gates."""
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
@@ -16,11 +16,11 @@ from releases.models import CardRevision
 
 @dataclass(frozen=True)
 class CardState:
-    """The revision that stands.
+    """The state of a card's current revision.
 
     Attributes:
-        digest: of the revision; what people sign names it.
-        next_review_at: from then on the card is overdue.
+        digest: The revision's digest, which is part of the approval statement.
+        next_review_at: When the card becomes overdue.
     """
 
     digest: str
@@ -29,11 +29,11 @@ class CardState:
 
 
 Cards: TypeAlias = Mapping[int, CardState]
-"""By the id of the artifact version."""
+"""Keyed by artifact version ID."""
 
 
 def cards_of(versions: Collection[int], at: datetime) -> Cards:
-    """Return the cards of the versions that have one; one query."""
+    """Return the card states of the versions that have a card, in one query."""
     rows = CardRevision.objects.filter(
         card__artifact_version__in=versions, number=F("card__revision")
     )
@@ -41,7 +41,7 @@ def cards_of(versions: Collection[int], at: datetime) -> Cards:
 
 
 def missing_in(revision: CardRevision) -> list[str]:
-    """Return the titles of what a complete card needs and this revision has not."""
+    """Return the titles of the required fields that the revision lacks."""
     has_owner = revision.owner_id is not None
     return missing_from(revision.content, has_owner=has_owner, risk_tier=revision.risk_tier)
 
@@ -60,19 +60,19 @@ def _state_of(revision: CardRevision, at: datetime) -> CardState:
         "risk_tier": card.risk_tier,
         "revision": card.revision,
     }
-    wrong, remedies = [], []
+    problems, remedies = [], []
     if missing:
-        wrong.append(f"{', '.join(missing)} {'is' if len(missing) == 1 else 'are'} missing")
+        problems.append(f"{', '.join(missing)} {'is' if len(missing) == 1 else 'are'} missing")
         remedies.append("Complete the model card.")
     if card.is_sent_back:
-        wrong.append(f"revision {card.revision} was sent back to be changed")
+        problems.append(f"changes were requested on revision {card.revision}")
     elif not card.is_reviewed:
-        wrong.append(f"nobody reviewed revision {card.revision}")
+        problems.append(f"revision {card.revision} has not been reviewed")
     if overdue:
-        wrong.append(f"its review was due on {card.next_review_at:%Y-%m-%d}")
+        problems.append(f"the review was due on {card.next_review_at:%Y-%m-%d}")
     if overdue or not card.is_reviewed:
-        remedies.append("Let somebody review it who did not write it.")
-    sentence = f"About its model card: {'; '.join(wrong)}." if wrong else ""
+        remedies.append("Ask a user who did not write the card to review it.")
+    message = f"Model card: {'; '.join(problems)}." if problems else ""
     return CardState(
-        revision.digest, card.next_review_at, CardSeen(facts, sentence, " ".join(remedies))
+        revision.digest, card.next_review_at, CardSeen(facts, message, " ".join(remedies))
     )

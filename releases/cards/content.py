@@ -1,4 +1,4 @@
-"""A card's content: brought into one form, compared, and asked whether it is complete."""
+"""Normalize, validate and compare model card content."""
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -23,7 +23,7 @@ from releases.cards.fields import (
 Row: TypeAlias = dict[str, str]
 Value: TypeAlias = str | list[str] | list[Row]
 Content: TypeAlias = dict[str, Value]
-"""Field → value; fields that are empty are left out."""
+"""Values by field name. Empty fields are omitted."""
 
 OWNER: Final = "Owner"
 TIER: Final = "Risk tier"
@@ -32,40 +32,42 @@ _LINKS: Final = frozenset({"http", "https"})
 
 
 def cleaned(document: Mapping[str, Any]) -> Content:
-    """Return the content in its one form: without empty fields, without space round texts.
+    """Return normalized content, without empty fields or surrounding whitespace.
 
     Raises:
-        InvalidInput: every field that cannot hold what it has, with a sentence.
+        InvalidInput: Lists an error for every invalid field.
     """
-    complaints: dict[str, list[str]] = {}
+    errors: dict[str, list[str]] = {}
     content: Content = {}
     for name, value in document.items():
         try:
-            if found := cleaned_field(name, value):
-                content[name] = found
+            if normalized := cleaned_field(name, value):
+                content[name] = normalized
         except InvalidInput as error:
-            complaints |= error.fields
-    if complaints:
-        sentence = " ".join(f"{name}: {' '.join(said)}" for name, said in complaints.items())
-        raise InvalidInput(sentence, fields=complaints)
+            errors |= error.fields
+    if errors:
+        message = " ".join(f"{name}: {' '.join(messages)}" for name, messages in errors.items())
+        raise InvalidInput(message, fields=errors)
     return {field.name: content[field.name] for field in FIELDS if field.name in content}
 
 
 def cleaned_field(name: str, value: Any) -> Value:
-    """Return one field's value in its one form.
+    """Return one field's normalized value.
 
     Raises:
-        InvalidInput: there is no such field, or it cannot hold that.
+        InvalidInput: The field does not exist or the value is invalid.
     """
     field = BY_NAME.get(name)
     if field is None:
-        known = ", ".join(BY_NAME)
-        raise InvalidInput.of(name[:80], f"A model card has no field {name!r:.80}; it has {known}.")
+        valid_names = ", ".join(BY_NAME)
+        raise InvalidInput.of(
+            name[:80], f"Unknown model card field {name!r:.80}. Valid fields: {valid_names}."
+        )
     return _SHAPES[field.shape](field, value)
 
 
 def missing_from(content: Mapping[str, Any], *, has_owner: bool, risk_tier: str) -> list[str]:
-    """Return the titles of what a complete card needs and this one has not."""
+    """Return the titles of the required fields that are empty."""
     fields = [field.title for field in FIELDS if field.is_needed and not content.get(field.name)]
     fields += [] if has_owner else [OWNER]
     return [*fields, *([] if risk_tier else [TIER])]
@@ -73,7 +75,7 @@ def missing_from(content: Mapping[str, Any], *, has_owner: bool, risk_tier: str)
 
 @dataclass(frozen=True, slots=True)
 class Difference:
-    """One field of two revisions; ``change`` is added, removed or changed."""
+    """A field that differs between two revisions. ``change`` is added, removed or changed."""
 
     name: str
     change: str
@@ -82,22 +84,24 @@ class Difference:
 
 
 def differences(old: Mapping[str, Any], new: Mapping[str, Any]) -> Iterator[Difference]:
-    """Yield what differs, point by point and row by row, in the order of the card."""
+    """Yield the differing items and rows of each field, in card order."""
     for field in FIELDS:
         before, after = _parts(field, old.get(field.name)), _parts(field, new.get(field.name))
-        gone = [part for part in before if part not in after]
-        come = [part for part in after if part not in before]
-        if gone or come:
-            change = "changed" if gone and come else "removed" if gone else "added"
-            yield Difference(field.title, change, "\n".join(gone), "\n".join(come))
+        removed = [part for part in before if part not in after]
+        added = [part for part in after if part not in before]
+        if removed or added:
+            change = "changed" if removed and added else "removed" if removed else "added"
+            yield Difference(field.title, change, "\n".join(removed), "\n".join(added))
 
 
 def row_in_words(field: CardField, row: Mapping[str, str]) -> str:
-    """Return a row as one line, such as ``auc · value: 0.8 · slice: age=18-30``."""
+    """Format a row as one line, such as ``auc · value: 0.8 · slice: age=18-30``."""
     first, *others = field.columns
-    words = [row[first.name]]
-    words += [f"{each.label.lower()}: {row[each.name]}" for each in others if row.get(each.name)]
-    return " · ".join(words)
+    parts = [row[first.name]]
+    parts += [
+        f"{column.label.lower()}: {row[column.name]}" for column in others if row.get(column.name)
+    ]
+    return " · ".join(parts)
 
 
 def _parts(field: CardField, value: Any) -> Sequence[str]:
@@ -120,62 +124,71 @@ def _line(field: CardField, value: Any) -> str:
 def _word(field: CardField, value: Any) -> str:
     text = _folded(field.name, value, "", LONGEST_LINE)
     if text and text not in field.words:
-        words = ", ".join(field.words)
-        raise InvalidInput.of(field.name, f"{text[:60]!r} is none of {words}.")
+        choices = ", ".join(field.words)
+        raise InvalidInput.of(
+            field.name, f"{text[:60]!r} is not a valid choice. Use one of: {choices}."
+        )
     return text
 
 
 def _points(field: CardField, value: Any) -> list[str]:
-    points = _list(field, value, MOST_POINTS, "points")
-    found = [
-        _folded(field.name, point, f"Point {number}: ", LONGEST_POINT)
-        for number, point in enumerate(points, 1)
+    items = _list(field, value, MOST_POINTS, "items")
+    normalized = [
+        _folded(field.name, item, f"Item {number}: ", LONGEST_POINT)
+        for number, item in enumerate(items, 1)
     ]
-    return list(dict.fromkeys(filter(None, found)))
+    return list(dict.fromkeys(filter(None, normalized)))
 
 
 def _rows(field: CardField, value: Any) -> list[Row]:
     rows = _list(field, value, MOST_ROWS, "rows")
-    found = (_row(field, row, number) for number, row in enumerate(rows, 1))
-    return [row for row in found if row]
+    normalized = (_row(field, row, number) for number, row in enumerate(rows, 1))
+    return [row for row in normalized if row]
 
 
 def _row(field: CardField, value: Any, number: int) -> Row:
-    where = f"Row {number}: "
+    prefix = f"Row {number}: "
     names = [column.name for column in field.columns]
     if not isinstance(value, Mapping) or not set(value) <= set(names):
-        sentence = f"{where}this is no object with {', '.join(names)}, each of them text."
-        raise InvalidInput.of(field.name, sentence)
+        message = f"{prefix}expected an object with the text fields {', '.join(names)}."
+        raise InvalidInput.of(field.name, message)
     row = {
         column.name: text
         for column in field.columns
-        if (text := _folded(field.name, value.get(column.name, ""), where, column.longest))
+        if (text := _folded(field.name, value.get(column.name, ""), prefix, column.longest))
     }
     first = field.columns[0]
     if row and first.name not in row:
-        raise InvalidInput.of(field.name, f"{where}{first.title} is missing.")
+        raise InvalidInput.of(field.name, f"{prefix}{first.title} is missing.")
     if row and (check := _OF_ROWS.get(field.name)):
-        check(row, where)
+        check(row, prefix)
     return row
 
 
-def _reference(row: Row, where: str) -> None:
+def _reference(row: Row, prefix: str) -> None:
     if urlsplit(row["url"]).scheme not in _LINKS or " " in row["url"]:
-        sentence = f"{where}{row['url'][:80]!r} is no address that begins with https://."
-        raise InvalidInput.of("references", sentence)
+        message = (
+            f"{prefix}{row['url'][:80]!r} is not a valid URL. Use an http:// or https:// URL "
+            "without spaces."
+        )
+        raise InvalidInput.of("references", message)
     if row.get("type", "other") not in REFERENCE_KINDS:
         kinds = ", ".join(sorted(REFERENCE_KINDS))
-        raise InvalidInput.of("references", f"{where}{row['type'][:60]!r} is none of {kinds}.")
+        raise InvalidInput.of(
+            "references", f"{prefix}{row['type'][:60]!r} is not a valid type. Use one of: {kinds}."
+        )
 
 
-def _dataset(row: Row, where: str) -> None:
+def _dataset(row: Row, prefix: str) -> None:
     if " " in row.get("link", ""):
-        raise InvalidInput.of("datasets", f"{where}a link has no spaces; write %20 for one.")
+        raise InvalidInput.of(
+            "datasets", f"{prefix}the link must not contain spaces. Replace them with %20."
+        )
 
 
-def _metric(row: Row, where: str) -> None:
+def _metric(row: Row, prefix: str) -> None:
     if "value" not in row:
-        raise InvalidInput.of("metrics", f"{where}{row['type'][:80]} has no value.")
+        raise InvalidInput.of("metrics", f"{prefix}{row['type'][:80]} has no value.")
 
 
 _OF_ROWS: Final[Mapping[str, Callable[[Row, str], None]]] = {
@@ -192,25 +205,25 @@ _SHAPES: Final[Mapping[Shape, Callable[[CardField, Any], Value]]] = {
 }
 
 
-def _list(field: CardField, value: Any, most: int, noun: str) -> Sequence[Any]:
+def _list(field: CardField, value: Any, max_count: int, noun: str) -> Sequence[Any]:
     if not isinstance(value, list):
         raise InvalidInput.of(field.name, "This must be a list.")
-    if len(value) > most:
-        sentence = f"{field.title} has at most {most} {noun}; these are {len(value)}."
-        raise InvalidInput.of(field.name, sentence)
+    if len(value) > max_count:
+        message = f"{field.title} is limited to {max_count} {noun}, but has {len(value)}."
+        raise InvalidInput.of(field.name, message)
     return value
 
 
-def _folded(name: str, value: Any, where: str, longest: int) -> str:
-    return " ".join(_checked(name, value, where, longest).split())
+def _folded(name: str, value: Any, prefix: str, max_length: int) -> str:
+    return " ".join(_checked(name, value, prefix, max_length).split())
 
 
-def _checked(name: str, value: Any, where: str, longest: int) -> str:
+def _checked(name: str, value: Any, prefix: str, max_length: int) -> str:
     if not isinstance(value, str):
-        raise InvalidInput.of(name, f"{where}this must be text.")
-    if len(value) > longest:
-        sentence = f"{where}use at most {longest} characters; this has {len(value)}."
-        raise InvalidInput.of(name, sentence)
+        raise InvalidInput.of(name, f"{prefix}the value must be text.")
+    if len(value) > max_length:
+        message = f"{prefix}the value has {len(value)} characters, but the limit is {max_length}."
+        raise InvalidInput.of(name, message)
     if _NOT_TEXT.search(value):
-        raise InvalidInput.of(name, f"{where}it holds a control character, which is no text.")
+        raise InvalidInput.of(name, f"{prefix}the value must not contain control characters.")
     return value

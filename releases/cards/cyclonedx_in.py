@@ -1,4 +1,4 @@
-"""CycloneDX 1.5 to 1.7: the card of the one component that is a machine-learning model."""
+"""Import a model card from the machine learning model component of a CycloneDX 1.5 to 1.7 document."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
@@ -25,27 +25,29 @@ _PARTIES: Final = {"owners": "owner", "stewards": "steward", "custodians": "cust
 
 
 def read_cyclonedx(document: Mapping[str, Any], *, digest: str = "") -> Found:
-    """Return the card; ``digest`` is that of the version it is for.
+    """Parse the card. ``digest`` is the digest of the target artifact version.
 
     Raises:
-        EvidenceRejected: another version of the format, no model card in it, or several.
+        EvidenceRejected: The version is unsupported, or the document does not have exactly one
+            card.
     """
-    said = document.get("specVersion")
-    if said not in VERSIONS:
+    spec_version = document.get("specVersion")
+    if spec_version not in VERSIONS:
         raise EvidenceRejected(
-            f"This is CycloneDX {clip(str(said), 20)}; model cards are read from {', '.join(VERSIONS)}."
+            f"CycloneDX {clip(str(spec_version), 20)} is not supported for model cards. Use one "
+            f"of: {', '.join(VERSIONS)}."
         )
     path, component = _the_model(document)
-    found = Found("cyclonedx", f"CycloneDX {said}")
+    result = Found("cyclonedx", f"CycloneDX {spec_version}")
     reader = Reader(component)
-    _component(reader, found, digest)
-    _parameters(reader, found)
-    _analysis(reader, found)
-    _considerations(reader, found)
-    _properties(reader, found)
-    for where in reader.left():
-        found.leave(f"{path}.{where}")
-    return found
+    _component(reader, result, digest)
+    _parameters(reader, result)
+    _analysis(reader, result)
+    _considerations(reader, result)
+    _properties(reader, result)
+    for item_path in reader.left():
+        result.leave(f"{path}.{item_path}")
+    return result
 
 
 def _the_model(document: Mapping[str, Any]) -> tuple[str, Mapping[str, Any]]:
@@ -61,46 +63,50 @@ def _the_model(document: Mapping[str, Any]) -> tuple[str, Mapping[str, Any]]:
     if len(models) > 1:
         names = ", ".join(clip(str(component.get("name")), 60) for _, component in models[:5])
         raise EvidenceRejected(
-            f"This CycloneDX document has {len(models)} model cards ({names}); send one with the card of "
-            "this version only."
+            f"This CycloneDX document has {len(models)} model cards ({names}). Upload a document "
+            "with only this version's card."
         )
     return models[0]
 
 
 def _components(document: Mapping[str, Any]) -> Iterator[tuple[str, Mapping[str, Any]]]:
     metadata = document.get("metadata")
-    described = metadata.get("component") if isinstance(metadata, Mapping) else None
-    waiting: list[tuple[str, Any, int]] = [("metadata.component", described, 0)]
-    waiting += _children(document, "", 0)
-    while waiting:
-        path, component, depth = waiting.pop(0)
+    root = metadata.get("component") if isinstance(metadata, Mapping) else None
+    queue: list[tuple[str, Any, int]] = [("metadata.component", root, 0)]
+    queue += _children(document, "", 0)
+    while queue:
+        path, component, depth = queue.pop(0)
         if isinstance(component, Mapping) and depth < _DEEPEST:
             yield path, component
-            waiting += _children(component, f"{path}.", depth + 1)
+            queue += _children(component, f"{path}.", depth + 1)
 
 
-def _children(holder: Mapping[str, Any], prefix: str, depth: int) -> list[tuple[str, Any, int]]:
-    listed = holder.get("components")
-    listed = listed if isinstance(listed, list) else []
+def _children(parent: Mapping[str, Any], prefix: str, depth: int) -> list[tuple[str, Any, int]]:
+    children = parent.get("components")
+    children = children if isinstance(children, list) else []
     return [
-        (f"{prefix}components[{index}]", each, depth) for index, each in enumerate(listed[:10_000])
+        (f"{prefix}components[{index}]", child, depth)
+        for index, child in enumerate(children[:10_000])
     ]
 
 
-def _component(reader: Reader, found: Found, digest: str) -> None:
+def _component(reader: Reader, result: Found, digest: str) -> None:
     for identity in ("type", "bom-ref", "name", "version", "group", "mime-type"):
         reader.text(identity)
     reader.text("modelCard", "bom-ref")
-    found.take("overview", reader.text("description"), "description")
+    result.take("overview", reader.text("description"), "description")
     hashes = reader.pop("hashes")
     if digest and _says_another(hashes, digest):
-        found.leave("hashes", "They are of other content than this version's: check every field.")
-    licences = [
+        result.leave(
+            "hashes",
+            "The hashes do not match this version's digest. Check that every imported field applies.",
+        )
+    licenses = [
         reader.text("licenses", index, *step)
         for index in range(reader.count("licenses"))
         for step in (("license", "id"), ("license", "name"), ("expression",))
     ]
-    found.take("licence", " AND ".join(filter(None, map(licence_of, licences))), "licenses")
+    result.take("licence", " AND ".join(filter(None, map(licence_of, licenses))), "licenses")
     rows = []
     for index in range(reader.count("externalReferences")):
         path = ("externalReferences", index)
@@ -108,39 +114,39 @@ def _component(reader: Reader, found: Found, digest: str) -> None:
         if row["type"] not in REFERENCE_KINDS:
             row["type"] = "other"
         rows.append((at(*path), row))
-    found.take_rows("references", rows)
+    result.take_rows("references", rows)
 
 
 def _says_another(hashes: Any, digest: str) -> bool:
-    said = [
-        str(each.get("content", "")).lower()
-        for each in (hashes if isinstance(hashes, list) else ())
-        if isinstance(each, Mapping) and each.get("alg") == "SHA-256"
+    digests = [
+        str(entry.get("content", "")).lower()
+        for entry in (hashes if isinstance(hashes, list) else ())
+        if isinstance(entry, Mapping) and entry.get("alg") == "SHA-256"
     ]
-    return bool(said) and digest.removeprefix("sha256:") not in said
+    return bool(digests) and digest.removeprefix("sha256:") not in digests
 
 
-def _parameters(reader: Reader, found: Found) -> None:
+def _parameters(reader: Reader, result: Found) -> None:
     path = ("modelCard", "modelParameters")
-    for theirs, ours in _TEXTS.items():
-        found.take(ours, reader.text(*path, theirs), at(*path, theirs))
-    found.take("approach", reader.text(*path, "approach", "type"), at(*path, "approach"))
+    for source_name, field_name in _TEXTS.items():
+        result.take(field_name, reader.text(*path, source_name), at(*path, source_name))
+    result.take("approach", reader.text(*path, "approach", "type"), at(*path, "approach"))
     for name in ("inputs", "outputs"):
         count = reader.count(*path, name)
         rows = [
             (at(*path, name, index), reader.text(*path, name, index, "format"))
             for index in range(count)
         ]
-        found.take_rows(name, rows)
-    sets = [
+        result.take_rows(name, rows)
+    datasets = [
         (at(*path, "datasets", index), _dataset(reader, (*path, "datasets", index)))
         for index in range(reader.count(*path, "datasets"))
     ]
-    found.take_rows("datasets", [(where, row) for where, row in sets if row])
+    result.take_rows("datasets", [(item_path, row) for item_path, row in datasets if row])
 
 
 def _dataset(reader: Reader, path: tuple[str | int, ...]) -> dict[str, str]:
-    """Return the row; one that only refers to a component elsewhere has no name, and stays behind."""
+    """Return the dataset row. References to other components have no name and are not imported."""
     if not reader.see(*path, "name"):
         return {}
     row = {name: reader.text(*path, name) for name in ("name", "description", "classification")}
@@ -149,57 +155,59 @@ def _dataset(reader: Reader, path: tuple[str | int, ...]) -> dict[str, str]:
     reader.text(*path, "bom-ref")
     row["link"] = reader.text(*path, "contents", "url")
     row["sensitive"] = "; ".join(text for _, text in reader.texts(*path, "sensitiveData"))
-    for theirs, ours in _PARTIES.items():
-        row[ours] = reader.text(*path, "governance", theirs, 0, "organization", "name")
+    for source_name, field_name in _PARTIES.items():
+        row[field_name] = reader.text(*path, "governance", source_name, 0, "organization", "name")
     for index in range(reader.count(*path, "contents", "properties")):
-        where = (*path, "contents", "properties", index)
-        if reader.see(*where, "name") == DIGEST:
-            row["digest"] = reader.text(*where, "value")
-            reader.pop(*where)
+        item_path = (*path, "contents", "properties", index)
+        if reader.see(*item_path, "name") == DIGEST:
+            row["digest"] = reader.text(*item_path, "value")
+            reader.pop(*item_path)
     return row
 
 
-def _analysis(reader: Reader, found: Found) -> None:
+def _analysis(reader: Reader, result: Found) -> None:
     path = ("modelCard", "quantitativeAnalysis", "performanceMetrics")
     interval = ("confidenceInterval", "lowerBound", "upperBound")
-    found.take_metrics(reader, path, interval=interval)
+    result.take_metrics(reader, path, interval=interval)
 
 
-def _considerations(reader: Reader, found: Found) -> None:
+def _considerations(reader: Reader, result: Found) -> None:
     path = ("modelCard", "considerations")
-    for theirs, ours in _POINTS.items():
-        found.take_rows(ours, list(reader.texts(*path, theirs)))
+    for source_name, field_name in _POINTS.items():
+        result.take_rows(field_name, list(reader.texts(*path, source_name)))
     ethics = (*path, "ethicalConsiderations")
     rows: list[tuple[str, Any]] = []
     for index in range(reader.count(*ethics)):
-        one = (*ethics, index)
-        mitigation = reader.text(*one, "mitigationStrategy")
-        rows.append((at(*one), {"name": reader.text(*one, "name"), "mitigation": mitigation}))
-    found.take_rows("ethics", rows)
+        item_path = (*ethics, index)
+        mitigation = reader.text(*item_path, "mitigationStrategy")
+        rows.append(
+            (at(*item_path), {"name": reader.text(*item_path, "name"), "mitigation": mitigation})
+        )
+    result.take_rows("ethics", rows)
     fairness = (*path, "fairnessAssessments")
     rows = []
     for index in range(reader.count(*fairness)):
-        one = (*fairness, index)
-        row = {name: reader.text(*one, name) for name in ("benefits", "harms")}
-        row["group"] = reader.text(*one, "groupAtRisk")
-        row["mitigation"] = reader.text(*one, "mitigationStrategy")
-        rows.append((at(*one), row))
-    found.take_rows("fairness", rows)
+        item_path = (*fairness, index)
+        row = {name: reader.text(*item_path, name) for name in ("benefits", "harms")}
+        row["group"] = reader.text(*item_path, "groupAtRisk")
+        row["mitigation"] = reader.text(*item_path, "mitigationStrategy")
+        rows.append((at(*item_path), row))
+    result.take_rows("fairness", rows)
 
 
-def _properties(reader: Reader, found: Found) -> None:
-    """Take what Gatehouse itself writes into properties; revision and review are facts of the other card."""
+def _properties(reader: Reader, result: Found) -> None:
+    """Import Gatehouse's own properties, except the revision and review data of the exported card."""
     path = ("modelCard", "properties")
-    points: list[tuple[str, Any]] = []
+    items: list[tuple[str, Any]] = []
     for index in range(reader.count(*path)):
         name, value = reader.see(*path, index, "name"), reader.see(*path, index, "value")
         if not isinstance(value, str) or name not in _OURS:
             continue
         reader.pop(*path, index)
         if name == OUT_OF_SCOPE:
-            points.append((at(*path, index), value))
+            items.append((at(*path, index), value))
         elif name == OWNER:
-            found.owner = value
+            result.owner = value
         elif name == RISK_TIER:
-            found.risk_tier = value
-    found.take_rows("out_of_scope", points)
+            result.risk_tier = value
+    result.take_rows("out_of_scope", items)

@@ -1,7 +1,7 @@
-"""The card as a CycloneDX 1.7 document: one component that is the model, with its digest and its card.
+"""Export a model card as a CycloneDX 1.7 document with a single model component.
 
-Identifier and time are the revision's own, and the document's version counts its reviews: a revision gives
-the same bytes until somebody reviews it.
+The serial number and timestamp come from the revision, and the document version counts its reviews.
+The export is therefore byte-identical until the next review.
 """
 
 import uuid
@@ -38,7 +38,7 @@ _FAIRNESS: Final = {
 
 
 def to_cyclonedx(revision: CardRevision) -> dict[str, Any]:
-    """Return the document. The revision needs its card with the version, the artifact, and its owner."""
+    """Build the document. Expects the revision's owner, card, version and artifact to be loaded."""
     model = _without_nothing(_component(revision))
     return {
         "$schema": "http://cyclonedx.org/schema/bom-1.7.schema.json",
@@ -76,11 +76,11 @@ def _component(revision: CardRevision) -> dict[str, Any]:
     }
 
 
-def _licences(licence: str) -> list[dict[str, Any]]:
-    if not licence:
+def _licences(license_name: str) -> list[dict[str, Any]]:
+    if not license_name:
         return []
-    kind = "id" if licence in SPDX.values() else "name"
-    return [{"license": {kind: licence}}]
+    kind = "id" if license_name in SPDX.values() else "name"
+    return [{"license": {kind: license_name}}]
 
 
 def _parameters(content: Mapping[str, Any]) -> dict[str, Any]:
@@ -106,9 +106,9 @@ def _dataset(row: Mapping[str, str]) -> dict[str, Any]:
         "classification": row.get("classification"),
         "sensitiveData": [text.strip() for text in sensitive if text.strip()],
         "governance": {
-            theirs: [{"organization": {"name": row[ours]}}]
-            for theirs, ours in _PARTIES.items()
-            if row.get(ours)
+            cyclonedx_name: [{"organization": {"name": row[card_name]}}]
+            for cyclonedx_name, card_name in _PARTIES.items()
+            if row.get(card_name)
         },
     }
 
@@ -123,7 +123,9 @@ def _metric(row: Mapping[str, str]) -> dict[str, Any]:
 
 
 def _considerations(content: Mapping[str, Any]) -> dict[str, Any]:
-    lists = {theirs: content.get(ours) for theirs, ours in _POINTS.items()}
+    lists = {
+        cyclonedx_name: content.get(card_name) for cyclonedx_name, card_name in _POINTS.items()
+    }
     return {
         **lists,
         "ethicalConsiderations": [_renamed(row, _RISK) for row in content.get("ethics", ())],
@@ -132,14 +134,14 @@ def _considerations(content: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _renamed(row: Mapping[str, str], names: Mapping[str, str]) -> dict[str, Any]:
-    return {theirs: row.get(ours) for theirs, ours in names.items()}
+    return {cyclonedx_name: row.get(card_name) for cyclonedx_name, card_name in names.items()}
 
 
 def _properties(revision: CardRevision) -> list[dict[str, str]]:
     card = revision.card
     is_reviewed = card.reviewed_revision == revision.number and not card.is_sent_back
-    said = [(OUT_OF_SCOPE, text) for text in revision.content.get("out_of_scope", ())]
-    said += [
+    properties = [(OUT_OF_SCOPE, text) for text in revision.content.get("out_of_scope", ())]
+    properties += [
         (RISK_TIER, revision.risk_tier),
         (OWNER, revision.owner.username if revision.owner else ""),
         (REVISION, str(revision.number)),
@@ -148,14 +150,14 @@ def _properties(revision: CardRevision) -> list[dict[str, str]]:
         (REVIEWED_AT, in_utc(card.reviewed_at) or "" if is_reviewed else ""),
         (NEXT_REVIEW_AT, in_utc(card.next_review_at) or ""),
     ]
-    return [{"name": name, "value": value} for name, value in said if value]
+    return [{"name": name, "value": value} for name, value in properties if value]
 
 
 def _without_nothing(value: Any) -> Any:
-    """Leave out what is empty: the schema wants text where there is a member."""
+    """Remove empty values recursively, because the schema does not allow null fields."""
     if isinstance(value, dict):
-        kept = {name: _without_nothing(child) for name, child in value.items()}
-        return {name: child for name, child in kept.items() if child not in (None, "", [], {})}
+        pruned = {name: _without_nothing(child) for name, child in value.items()}
+        return {name: child for name, child in pruned.items() if child not in (None, "", [], {})}
     if isinstance(value, list):
         return [_without_nothing(child) for child in value]
     return value

@@ -1,6 +1,8 @@
-"""What a model card says, field by field: the one table that forms, documents, comparisons and checks read.
+"""The model card field definitions that forms, exports, comparisons and checks share.
 
-Everything is text, numbers too: CycloneDX and Google's toolkit keep them so, and nothing is rounded.
+All values are text, including numbers, as in CycloneDX and Google's toolkit. This avoids rounding.
+The titles of required fields are visible to gates as ``card.missing`` and are stored in waivers, so
+they must not change.
 """
 
 from dataclasses import dataclass
@@ -15,7 +17,7 @@ MOST_ROWS: Final = 300
 
 
 class Shape(StrEnum):
-    """How a field is written."""
+    """The data type of a card field."""
 
     TEXT = "text"
     LINE = "line"
@@ -26,7 +28,7 @@ class Shape(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Column:
-    """One part of a row; with ``words`` it is one of these."""
+    """A table column. If ``words`` is set, the value must be one of those choices."""
 
     name: str
     title: str
@@ -35,19 +37,19 @@ class Column:
 
     @property
     def label(self) -> str:
-        """The title without what it says to those who fill it in."""
+        """The title without its input hint in parentheses."""
         return self.title.partition(" (")[0]
 
 
 @dataclass(frozen=True, slots=True)
 class CardField:
-    """One field of a card.
+    """A model card field.
 
     Attributes:
-        name: in documents and in the API.
-        columns: of ``ROWS``; a row needs the first.
-        words: of ``WORD``.
-        is_needed: a card without it is not complete.
+        name: The key in documents and in the API.
+        columns: The columns of a table field. The first is required in every row.
+        words: The choices of a choice field.
+        is_required: Whether a complete card must have a value.
     """
 
     name: str
@@ -73,40 +75,50 @@ REFERENCE_KINDS: Final = frozenset(
         "maturity-report", "certification-report", "quality-metrics", "patent", "citation", "other",
     }
 )  # fmt: skip
-"""Of CycloneDX's kinds of external references, those that make sense for a model."""
+"""The CycloneDX external reference types that are relevant to models."""
 
 FIELDS: Final = (
-    CardField("overview", "What it is", Shape.TEXT, "In a few sentences, for somebody new."),
+    CardField(
+        "overview",
+        "Overview",
+        Shape.TEXT,
+        "Describe the model in a few sentences for a new reader.",
+    ),
     CardField(
         "intended_use",
         "Intended use",
         Shape.POINTS,
-        "What it is for, and in which decisions.",
+        "The model's purpose and the decisions it supports.",
         is_needed=True,
     ),
     CardField(
         "out_of_scope",
         "Not to be used for",
         Shape.POINTS,
-        "Uses that look close and are not meant.",
+        "Plausible uses that are out of scope.",
         is_needed=True,
     ),
-    CardField("users", "Users", Shape.POINTS, "Who works with its answers.", is_needed=True),
+    CardField("users", "Users", Shape.POINTS, "Who uses the model's output.", is_needed=True),
     CardField(
         "limitations",
         "Limitations",
         Shape.POINTS,
-        "Where it is known to be wrong, or nobody knows.",
+        "Cases where the model is known to be wrong or has not been tested.",
         is_needed=True,
     ),
-    CardField("tradeoffs", "Trade-offs", Shape.POINTS, "What was given up for what."),
+    CardField(
+        "tradeoffs",
+        "Trade-offs",
+        Shape.POINTS,
+        "Compromises in the design, such as accuracy for speed.",
+    ),
     CardField(
         "ethics",
         "Ethical considerations",
         Shape.ROWS,
         columns=(
             Column("name", "Risk", LONGEST_POINT),
-            Column("mitigation", "What is done about it", LONGEST_POINT),
+            Column("mitigation", "Mitigation", LONGEST_POINT),
         ),
         is_needed=True,
     ),
@@ -118,17 +130,19 @@ FIELDS: Final = (
             Column("group", "Group at risk"),
             Column("benefits", "Benefits", LONGEST_POINT),
             Column("harms", "Harms", LONGEST_POINT),
-            Column("mitigation", "What is done about it", LONGEST_POINT),
+            Column("mitigation", "Mitigation", LONGEST_POINT),
         ),
     ),
-    CardField("approach", "Approach", Shape.WORD, "How it learned.", words=APPROACHES),
-    CardField("task", "Task", Shape.LINE, "Such as classification or regression.", is_needed=True),
+    CardField("approach", "Approach", Shape.WORD, "The learning method.", words=APPROACHES),
     CardField(
-        "architecture_family", "Architecture family", Shape.LINE, "Such as gradient boosting."
+        "task", "Task", Shape.LINE, "For example, classification or regression.", is_needed=True
     ),
-    CardField("architecture", "Architecture", Shape.LINE, "The exact one."),
-    CardField("inputs", "Inputs", Shape.POINTS, "Formats of what goes in."),
-    CardField("outputs", "Outputs", Shape.POINTS, "Formats of what comes out."),
+    CardField(
+        "architecture_family", "Architecture family", Shape.LINE, "For example, gradient boosting."
+    ),
+    CardField("architecture", "Architecture", Shape.LINE, "The specific model architecture."),
+    CardField("inputs", "Inputs", Shape.POINTS, "The input formats."),
+    CardField("outputs", "Outputs", Shape.POINTS, "The output formats."),
     CardField(
         "datasets",
         "Data",
@@ -159,28 +173,28 @@ FIELDS: Final = (
         ),
         is_needed=True,
     ),
-    CardField("licence", "Licence", Shape.LINE, "An SPDX identifier, or its name."),
+    CardField("licence", "License", Shape.LINE, "An SPDX identifier or a license name."),
     CardField(
         "references",
         "References",
         Shape.ROWS,
         columns=(
-            Column("url", "Address", LONGEST_POINT),
-            Column("type", "Kind", words=tuple(sorted(REFERENCE_KINDS))),
+            Column("url", "URL", LONGEST_POINT),
+            Column("type", "Type", words=tuple(sorted(REFERENCE_KINDS))),
             Column("comment", "Comment", LONGEST_POINT),
         ),
     ),
 )
 GROUPS: Final = (
-    ("What it is for", ("overview", "intended_use", "out_of_scope", "users")),
-    ("Limits and fairness", ("limitations", "tradeoffs", "ethics", "fairness")),
+    ("Purpose", ("overview", "intended_use", "out_of_scope", "users")),
+    ("Limitations and fairness", ("limitations", "tradeoffs", "ethics", "fairness")),
     (
-        "How it is made",
+        "Model details",
         ("approach", "task", "architecture_family", "architecture", "inputs", "outputs"),
     ),
     ("Data and performance", ("datasets", "metrics")),
-    ("Licence and references", ("licence", "references")),
+    ("License and references", ("licence", "references")),
 )
-"""How pages and the form put the fields together."""
+"""The sections in which pages and the form group the fields."""
 
 BY_NAME: Final = {field.name: field for field in FIELDS}

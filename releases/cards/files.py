@@ -1,4 +1,4 @@
-"""Exports of a card as files to save; the page and the API answer with the same ones."""
+"""Model card downloads, shared by the pages and the API."""
 
 import orjson
 from django.http import HttpResponse
@@ -9,13 +9,11 @@ from releases.models import CardRevision
 
 
 def cyclonedx_file(revision: CardRevision) -> HttpResponse:
-    """Return the card as a file to save."""
     body = orjson.dumps(cyclonedx_out.to_cyclonedx(revision), option=orjson.OPT_INDENT_2)
     return _file(body, cyclonedx_out.MEDIA_TYPE, f"{_name(revision)}.cdx.json")
 
 
 def readme_file(revision: CardRevision) -> HttpResponse:
-    """Return the card as a file to save."""
     body = hugging_face_out.to_hugging_face(revision).encode()
     return _file(body, hugging_face_out.MEDIA_TYPE, f"{_name(revision)}.md")
 
@@ -26,9 +24,9 @@ def _name(revision: CardRevision) -> str:
 
 
 def _file(body: bytes, media_type: str, name: str) -> HttpResponse:
-    # A version's label may hold any character; Django's header says it so that none has a meaning.
+    # A version label can contain any character, so let Django escape the file name.
     headers = {
-        "Content-Disposition": content_disposition_header(True, name),  # noqa: FBT003 -- as Django has it
+        "Content-Disposition": content_disposition_header(True, name),  # noqa: FBT003 -- positional in Django
         "X-Content-Type-Options": "nosniff",
     }
     return HttpResponse(body, content_type=media_type, headers=headers)

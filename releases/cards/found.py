@@ -1,4 +1,4 @@
-"""What an importer found in a document: the fields it took, and everything it left out."""
+"""The result of importing a model card, and a reader that tracks which values were consumed."""
 
 import copy
 from collections.abc import Iterator, Mapping
@@ -9,12 +9,12 @@ from catalog.errors import InvalidInput
 from releases.cards.content import Content, cleaned_field
 
 MOST_LEFT: Final = 200
-NO_FIELD: Final = "The card has no field for it."
+NO_FIELD: Final = "The model card has no matching field."
 
 
 @dataclass
 class Left:
-    """A place in the document that was not taken, and why. Never the text itself: it may name people."""
+    """A path that was not imported, and why. The value is omitted because it may be personal data."""
 
     path: str
     why: str
@@ -22,14 +22,14 @@ class Left:
 
 @dataclass
 class Found:
-    """The card in a document.
+    """A model card parsed from a document.
 
     Attributes:
-        kind: the format, such as ``cyclonedx``.
-        title: what people call it.
-        content: what was taken, field by field.
-        owner: an account's user name; empty if the document does not say.
-        left: what was not taken.
+        kind: The format, such as ``cyclonedx``.
+        title: The format's display name.
+        content: The imported fields.
+        owner: A username, or an empty string if the document has none.
+        skipped: The values that were not imported.
     """
 
     kind: str
@@ -40,7 +40,7 @@ class Found:
     left: list[Left] = field(default_factory=list)
 
     def take(self, name: str, value: Any, path: str) -> None:
-        """Take a field; what the card cannot hold is left out with the reason."""
+        """Import a field, or record it as skipped if it is invalid."""
         if value in (None, "", [], {}):
             return
         try:
@@ -52,73 +52,73 @@ class Found:
             self.content[name] = cleaned
 
     def take_rows(self, name: str, rows: list[tuple[str, Any]]) -> None:
-        """Take a list point by point or row by row, so that one bad row loses no other."""
-        good: list[Any] = []
+        """Import a list item by item, so that an invalid item does not affect the others."""
+        valid_rows: list[Any] = []
         for path, row in rows:
             try:
                 cleaned_field(name, [row])
-                good.append(row)
+                valid_rows.append(row)
             except InvalidInput as error:
-                self.leave(path, error.sentence.replace("Row 1: ", "").replace("Point 1: ", ""))
-        present: Any = self.content.get(name, [])
-        self.take(name, [*present, *good], name)
+                self.leave(path, error.sentence.replace("Row 1: ", "").replace("Item 1: ", ""))
+        existing: Any = self.content.get(name, [])
+        self.take(name, [*existing, *valid_rows], name)
 
-    def leave(self, path: str, why: str = NO_FIELD) -> None:
-        """Say that something was not taken."""
+    def leave(self, path: str, reason: str = NO_FIELD) -> None:
+        """Record a skipped value."""
         if len(self.left) < MOST_LEFT:
-            self.left.append(Left(path, why))
+            self.left.append(Left(path, reason))
         elif self.left[-1].path != "…":
-            self.left.append(Left("…", "There is more that was not taken."))
+            self.left.append(Left("…", "More values were skipped."))
 
     def take_metrics(
         self, reader: "Reader", path: tuple[str, ...], *, interval: tuple[str, str, str]
     ) -> None:
-        """Take the list of metrics at the path.
+        """Import the list of metrics at the path.
 
         Args:
-            interval: what the format calls the confidence interval, its lower and its upper bound.
+            interval: The format's keys for the confidence interval and its lower and upper bound.
         """
-        whole, low, high = interval
+        interval_key, low, high = interval
         rows: list[tuple[str, Any]] = []
         for index in range(reader.count(*path)):
-            one: tuple[str | int, ...] = (*path, index)
-            row = {name: reader.text(*one, name) for name in ("type", "value", "slice")}
-            row["low"] = reader.text(*one, whole, low)
-            row["high"] = reader.text(*one, whole, high)
-            rows.append((at(*one), row))
+            item_path: tuple[str | int, ...] = (*path, index)
+            row = {name: reader.text(*item_path, name) for name in ("type", "value", "slice")}
+            row["low"] = reader.text(*item_path, interval_key, low)
+            row["high"] = reader.text(*item_path, interval_key, high)
+            rows.append((at(*item_path), row))
         self.take_rows("metrics", rows)
 
 
 class Reader:
-    """Takes values out of a copy of the document; what remains at the end is what nobody took."""
+    """Consume values from a copy of a document, so that unread values can be reported afterward."""
 
     def __init__(self, document: Mapping[str, Any]) -> None:
         self._rest: Any = copy.deepcopy(dict(document))
 
     def pop(self, *path: str | int) -> Any:
-        """Take out the value at the path; None where there is none."""
-        holder = self._rest
+        """Remove and return the value at the path, or None if there is none."""
+        parent = self._rest
         for step in path[:-1]:
-            holder = _below(holder, step)
+            parent = _below(parent, step)
         last = path[-1]
-        if isinstance(holder, dict):
-            return holder.pop(str(last), None)
-        if isinstance(holder, list) and isinstance(last, int) and last < len(holder):
-            value, holder[last] = holder[last], None
+        if isinstance(parent, dict):
+            return parent.pop(str(last), None)
+        if isinstance(parent, list) and isinstance(last, int) and last < len(parent):
+            value, parent[last] = parent[last], None
             return value
         return None
 
     def text(self, *path: str | int) -> str:
-        """Take out a text or a number; what is neither stays."""
+        """Remove a string or number and return it as text. Other values are left in place."""
         text = as_text(self.see(*path))
         if text:
             self.pop(*path)
         return text
 
     def texts(self, *path: str | int) -> list[tuple[str, str]]:
-        """Take out the texts of a list, with their paths."""
-        found = [(index, self.text(*path, index)) for index in range(self.count(*path))]
-        return [(f"{at(*path)}[{index}]", text) for index, text in found if text]
+        """Remove the strings of a list and return them with their paths."""
+        values = [(index, self.text(*path, index)) for index in range(self.count(*path))]
+        return [(f"{at(*path)}[{index}]", text) for index, text in values if text]
 
     def count(self, *path: str | int) -> int:
         """Return the length of the list at the path."""
@@ -126,40 +126,40 @@ class Reader:
         return len(value) if isinstance(value, list) else 0
 
     def see(self, *path: str | int) -> Any:
-        """Return the value at the path and leave it there."""
+        """Return the value at the path without removing it."""
         value = self._rest
         for step in path:
             value = _below(value, step)
         return value
 
     def left(self) -> Iterator[str]:
-        """Yield the paths of what was not taken out."""
+        """Yield the paths of the values that were not consumed."""
         yield from _paths(self._rest, "")
 
 
 def at(*path: str | int) -> str:
-    """Return a path as people write it: ``modelCard.considerations.users[0]``."""
+    """Format a path, such as ``modelCard.considerations.users[0]``."""
     text = "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in path)
     return text.lstrip(".")
 
 
 def as_text(value: Any) -> str:
-    """Return a text or a number as text; empty for everything else."""
+    """Convert a string or number to text. Returns an empty string for other values."""
     if isinstance(value, bool) or not isinstance(value, str | int | float):
         return ""
     return value if isinstance(value, str) else repr(value)
 
 
-def _below(holder: Any, step: str | int) -> Any:
-    if isinstance(holder, dict):
-        return holder.get(str(step))
-    if isinstance(holder, list) and isinstance(step, int) and step < len(holder):
-        return holder[step]
+def _below(parent: Any, step: str | int) -> Any:
+    if isinstance(parent, dict):
+        return parent.get(str(step))
+    if isinstance(parent, list) and isinstance(step, int) and step < len(parent):
+        return parent[step]
     return None
 
 
 def _paths(value: Any, path: str) -> Iterator[str]:
-    """Yield a path per value that says something; empty objects and lists were emptied by reading them."""
+    """Yield the path of each non-empty value. Empty containers have been consumed."""
     if isinstance(value, dict):
         for name, child in value.items():
             yield from _paths(child, f"{path}.{name}" if path else str(name))

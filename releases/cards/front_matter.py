@@ -1,4 +1,4 @@
-"""Front matter: the YAML between two lines of ``---`` at the head of a text."""
+"""Parse YAML front matter, which is enclosed in ``---`` lines at the start of a text."""
 
 from typing import Any, Final
 
@@ -6,7 +6,7 @@ from releases.parsers.errors import EvidenceRejected
 from releases.parsers.strict_yaml import Node, documents_of
 
 LONGEST: Final = 512 * 1024
-"""Characters of front matter."""
+"""In characters."""
 
 _FENCE: Final = "---"
 _SUBJECT: Final = "The front matter"
@@ -14,34 +14,34 @@ _NOTHING: Final = frozenset({"", "~", "null", "Null", "NULL"})
 
 
 def split(text: str) -> tuple[str, str]:
-    """Return the front matter and what follows it.
+    """Return the front matter and the body.
 
     Raises:
-        EvidenceRejected: it does not begin with ``---``, or never ends.
+        EvidenceRejected: The opening or closing ``---`` is missing.
     """
     lines = text.splitlines()
     if not lines or lines[0].rstrip() != _FENCE:
-        raise EvidenceRejected("The file has no front matter: its first line is not ---.")
+        raise EvidenceRejected("The file has no front matter. Its first line must be ---.")
     ends = (index for index, line in enumerate(lines[1:], 1) if line.rstrip() in {_FENCE, "..."})
     end = next(ends, None)
     if end is None:
-        raise EvidenceRejected("The front matter has no end: a second line of --- is missing.")
+        raise EvidenceRejected("The front matter is not closed. Add a second --- line.")
     return "\n".join(lines[1:end]), "\n".join(lines[end + 1 :])
 
 
 def read_front_matter(text: str) -> dict[str, Any]:
-    """Return its names and values: mappings, lists and texts; None for what is said to be nothing.
+    """Parse front matter into dicts, lists and strings. YAML nulls become None.
 
     Raises:
-        EvidenceRejected: it is no mapping, too long, or what ``strict_yaml`` refuses.
+        EvidenceRejected: It is too long, not a mapping, or rejected by the strict YAML parser.
     """
     if len(text) > LONGEST:
         raise EvidenceRejected(f"{_SUBJECT} is longer than {LONGEST} characters.")
     documents = documents_of(text, subject=_SUBJECT, lines_before=1)
-    found = _value(documents[0]) if documents else None
-    if found is not None and not isinstance(found, dict):
-        raise EvidenceRejected(f"{_SUBJECT} is no object with names and values.")
-    return found or {}
+    data = _value(documents[0]) if documents else None
+    if data is not None and not isinstance(data, dict):
+        raise EvidenceRejected(f"{_SUBJECT} must be a YAML mapping.")
+    return data or {}
 
 
 def _value(node: Node) -> Any:

@@ -1,4 +1,4 @@
-"""Hugging Face's ``README.md``: front matter with ``model-index``, and the sections of its template."""
+"""Import a Hugging Face ``README.md``: its front matter, ``model-index`` and template sections."""
 
 import re
 from collections.abc import Iterator
@@ -31,65 +31,65 @@ _MORE_SECTIONS: Final = {
 
 
 def read_hugging_face(text: str) -> Found:
-    """Return the card in a ``README.md``.
+    """Parse the card in a ``README.md``.
 
     Raises:
-        EvidenceRejected: no front matter, or none that can be read.
+        EvidenceRejected: The front matter is missing or invalid.
     """
-    matter, body = split(text)
-    found = Found("huggingface", "Hugging Face model card")
-    reader = Reader(read_front_matter(matter))
-    _matter(reader, found)
-    _results(reader, found)
+    front_matter, body = split(text)
+    result = Found("huggingface", "Hugging Face model card")
+    reader = Reader(read_front_matter(front_matter))
+    _matter(reader, result)
+    _results(reader, result)
     for path in reader.left():
-        found.leave(path)
-    _body(body, found)
-    return found
+        result.leave(path)
+    _body(body, result)
+    return result
 
 
-def _matter(reader: Reader, found: Found) -> None:
-    licences = [text for _, text in _one_or_more(reader, "license")]
+def _matter(reader: Reader, result: Found) -> None:
+    licenses = [text for _, text in _one_or_more(reader, "license")]
     name = reader.text("license_name")
-    if name and licences in ([], ["other"]):
-        licences = [name]
-    found.take("licence", " AND ".join(map(licence_of, licences)), "license")
-    found.take("task", reader.text("pipeline_tag"), "pipeline_tag")
+    if name and licenses in ([], ["other"]):
+        licenses = [name]
+    result.take("licence", " AND ".join(map(licence_of, licenses)), "license")
+    result.take("task", reader.text("pipeline_tag"), "pipeline_tag")
     rows: list[tuple[str, Any]] = [
         (path, {"name": name}) for path, name in _one_or_more(reader, "datasets")
     ]
-    found.take_rows("datasets", rows)
+    result.take_rows("datasets", rows)
     rows = [
         (path, {"url": f"{_HUB}{name}", "type": "other", "comment": "Base model"})
         for path, name in _one_or_more(reader, "base_model")
     ]
-    found.take_rows("references", rows)
+    result.take_rows("references", rows)
     if link := reader.text("license_link"):
-        found.take_rows("references", [("license_link", {"url": link, "type": "license"})])
+        result.take_rows("references", [("license_link", {"url": link, "type": "license"})])
 
 
-def _results(reader: Reader, found: Found) -> None:
+def _results(reader: Reader, result: Found) -> None:
     rows: list[tuple[str, Any]] = []
     for model in range(reader.count("model-index")):
         reader.text("model-index", model, "name")
         for index in range(reader.count("model-index", model, "results")):
-            rows += _metrics(reader, found, ("model-index", model, "results", index))
-    found.take_rows("metrics", rows)
+            rows += _metrics(reader, result, ("model-index", model, "results", index))
+    result.take_rows("metrics", rows)
 
 
 def _metrics(
-    reader: Reader, found: Found, path: tuple[str | int, ...]
+    reader: Reader, result: Found, path: tuple[str | int, ...]
 ) -> list[tuple[str, dict[str, str]]]:
     task = reader.text(*path, "task", "type") or reader.text(*path, "task", "name")
-    if task and "task" not in found.content:
-        found.take("task", task, at(*path, "task"))
+    if task and "task" not in result.content:
+        result.take("task", task, at(*path, "task"))
     data = [reader.text(*path, "dataset", name) for name in ("name", "config", "split")]
-    where = " ".join(filter(None, data))
+    slice_name = " ".join(filter(None, data))
     rows = []
     for index in range(reader.count(*path, "metrics")):
-        one = (*path, "metrics", index)
-        kind, name = reader.text(*one, "type"), reader.text(*one, "name")
-        value = reader.text(*one, "value")
-        rows.append((at(*one), {"type": kind or name, "value": value, "slice": where}))
+        item_path = (*path, "metrics", index)
+        kind, name = reader.text(*item_path, "type"), reader.text(*item_path, "name")
+        value = reader.text(*item_path, "value")
+        rows.append((at(*item_path), {"type": kind or name, "value": value, "slice": slice_name}))
     return rows
 
 
@@ -98,29 +98,29 @@ def _one_or_more(reader: Reader, name: str) -> list[tuple[str, str]]:
     return [(name, text)] if text else reader.texts(name)
 
 
-def _body(body: str, found: Found) -> None:
+def _body(body: str, result: Found) -> None:
     for heading, lines in _sections(body):
         title = heading.strip().rstrip(":").lower()
-        points = list(_points(lines))
+        items = list(_points(lines))
         field = _SECTIONS.get(title) or _MORE_SECTIONS.get(title)
-        where = f"section {heading.strip()!r:.100}"
-        if not points:
+        location = f"section {heading.strip()!r:.100}"
+        if not items:
             continue
         if field is None:
-            found.leave(where, "No field of the card goes by this heading.")
+            result.leave(location, "No model card field matches this heading.")
         elif field == "overview":
-            found.take(field, "\n\n".join(points), where)
+            result.take(field, "\n\n".join(items), location)
         elif field == "architecture":
-            found.take(field, " ".join(points), where)
+            result.take(field, " ".join(items), location)
         elif field == "ethics":
-            found.take_rows(field, [(where, _risk(point)) for point in points])
+            result.take_rows(field, [(location, _risk(item)) for item in items])
         else:
-            found.take_rows(field, [(where, point) for point in points])
+            result.take_rows(field, [(location, item) for item in items])
 
 
-def _risk(point: str) -> dict[str, str]:
-    """Return the row; what is done about a risk stands behind an arrow, as in our own export."""
-    name, _, mitigation = point.partition(" → ")
+def _risk(item: str) -> dict[str, str]:
+    """Parse a risk. The mitigation follows an arrow, as in Gatehouse's own export."""
+    name, _, mitigation = item.partition(" → ")
     return {"name": name, "mitigation": mitigation}
 
 
@@ -139,17 +139,17 @@ def _sections(body: str) -> Iterator[tuple[str, list[str]]]:
 
 
 def _points(lines: list[str]) -> Iterator[str]:
-    """Yield bullets and paragraphs; comments and placeholders of the template are none."""
+    """Yield bullets and paragraphs, skipping comments and template placeholders."""
     text = re.sub(r"<!--.*?(?:-->|\Z)", "", "\n".join(lines), flags=re.DOTALL)
-    waiting: list[str] = []
+    pending: list[str] = []
     for line in [*text.split("\n"), ""]:
-        begins = _BULLET.match(line)
-        if begins or not line.strip():
-            yield from _point(waiting)
-            waiting = []
+        bullet = _BULLET.match(line)
+        if bullet or not line.strip():
+            yield from _point(pending)
+            pending = []
         if line.strip():
-            waiting.append(line[begins.end() :] if begins else line.strip())
-    yield from _point(waiting)
+            pending.append(line[bullet.end() :] if bullet else line.strip())
+    yield from _point(pending)
 
 
 def _point(lines: list[str]) -> Iterator[str]:

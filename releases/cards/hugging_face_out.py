@@ -1,4 +1,4 @@
-"""The card as Hugging Face's ``README.md``: front matter, and sections under the headings of its template."""
+"""Export a model card as a Hugging Face ``README.md`` with front matter and the template's headings."""
 
 from collections.abc import Iterator
 from typing import Any, Final
@@ -20,11 +20,11 @@ _IN_FRONT_MATTER: Final = frozenset({"licence", "task", "metrics"})
 
 
 def to_hugging_face(revision: CardRevision) -> str:
-    """Return the file. The revision needs its card with the version and the artifact."""
+    """Render the file. Expects the revision's card, version and artifact to be loaded."""
     version = revision.card.artifact_version
-    matter = yaml.safe_dump(_matter(revision), sort_keys=False, allow_unicode=True, width=100)
+    front_matter = yaml.safe_dump(_matter(revision), sort_keys=False, allow_unicode=True, width=100)
     body = "\n".join(_body(revision))
-    return f"---\n{matter}---\n\n# {version.artifact.name} {version.version}\n\n{body}"
+    return f"---\n{front_matter}---\n\n# {version.artifact.name} {version.version}\n\n{body}"
 
 
 def _matter(revision: CardRevision) -> dict[str, Any]:
@@ -38,20 +38,20 @@ def _matter(revision: CardRevision) -> dict[str, Any]:
         }
         for row in content.get("metrics", ())
     ]
-    matter = {
+    front_matter = {
         **_licence(content.get("licence", "")),
         "pipeline_tag": content.get("task"),
         "datasets": [row["name"] for row in content.get("datasets", ())],
         "model-index": results and [{"name": version.artifact.name, "results": results}],
     }
-    return {name: value for name, value in matter.items() if value}
+    return {name: value for name, value in front_matter.items() if value}
 
 
-def _licence(licence: str) -> dict[str, str]:
-    """Return what the hub asks for: its own small names, or ``other`` and what it is called."""
-    if licence in SPDX.values():
-        return {"license": licence.lower()}
-    return {"license": "other", "license_name": licence} if licence else {}
+def _licence(license_name: str) -> dict[str, str]:
+    """Return the Hub's license fields: a lowercase identifier, or ``other`` with a name."""
+    if license_name in SPDX.values():
+        return {"license": license_name.lower()}
+    return {"license": "other", "license_name": license_name} if license_name else {}
 
 
 def _number(text: str) -> float | str:
@@ -69,7 +69,7 @@ def _body(revision: CardRevision) -> Iterator[str]:
             yield ""
             yield from _lines(field, value)
             yield ""
-    yield f"Digest of the model: `{revision.card.artifact_version.digest}`"
+    yield f"Model digest: `{revision.card.artifact_version.digest}`"
     yield ""
 
 
@@ -79,6 +79,6 @@ def _lines(field: CardField, value: Any) -> Iterator[str]:
     elif field.shape == Shape.ROWS:
         yield from (f"- {row_in_words(field, row)}" for row in value)
     elif field.shape == Shape.POINTS:
-        yield from (f"- {point}" for point in value)
+        yield from (f"- {item}" for item in value)
     else:
         yield value

@@ -1,4 +1,4 @@
-"""Identifiers of licences that models are often under; CycloneDX tells identifiers from names."""
+"""SPDX identifiers of common model licenses. CycloneDX distinguishes identifiers from names."""
 
 from typing import Final
 
@@ -12,5 +12,5 @@ SPDX: Final = {identifier.lower(): identifier for identifier in _IDENTIFIERS}
 
 
 def licence_of(text: str) -> str:
-    """Return SPDX's spelling of the licence if it is one of these; Hugging Face writes them small."""
+    """Return the SPDX spelling of a known license. Hugging Face uses lowercase identifiers."""
     return SPDX.get(text.strip().lower(), text)

@@ -1,4 +1,4 @@
-"""Points as people type them: one a line."""
+"""Convert between card values and form values. List fields have one item per line."""
 
 from typing import Any
 
@@ -6,7 +6,6 @@ from releases.cards.fields import CardField, Shape
 
 
 def typed(field: CardField, value: Any) -> Any:
-    """Return a value as the form holds it."""
     if field.shape == Shape.ROWS:
         return list(value or ())
     if field.shape == Shape.POINTS:
@@ -15,7 +14,7 @@ def typed(field: CardField, value: Any) -> Any:
 
 
 def read_typed(field: CardField, value: Any) -> Any:
-    """Return what the form holds as the field's value, still to be cleaned."""
+    """Convert a form value to a card value, without validating it."""
     if field.shape != Shape.POINTS:
         return value
     return [line for line in value.splitlines() if line.strip()]

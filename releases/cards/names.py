@@ -1,4 +1,4 @@
-"""Names of the CycloneDX properties in which Gatehouse keeps what the format has no place for."""
+"""The names of custom CycloneDX properties for data that the format has no field for."""
 
 from typing import Final
 
@@ -12,4 +12,4 @@ COMPLETE: Final = "gatehouse:complete"
 REVIEWED_AT: Final = "gatehouse:reviewed-at"
 NEXT_REVIEW_AT: Final = "gatehouse:next-review-at"
 OF_THE_CARD: Final = frozenset({REVISION, REVISION_DIGEST, COMPLETE, REVIEWED_AT, NEXT_REVIEW_AT})
-"""Facts of the card that was exported; they are not taken over."""
+"""Properties that describe the exported card itself and are not imported."""

@@ -1,4 +1,4 @@
-"""What an owner is told on their first page."""
+"""Inbox notices for the owners of model cards."""
 
 from collections.abc import Iterator
 from typing import NamedTuple
@@ -11,22 +11,22 @@ from releases.models import ModelCard
 
 
 class CardNotice(NamedTuple):
-    """A sentence about cards, and the state by which the list of cards shows them."""
+    """A message, and the ``state`` filter of the card list that it links to."""
 
     sentence: str
     state: str
 
 
 def notices_for(owner: User) -> Iterator[CardNotice]:
-    """Yield what is to be done about the person's own cards; one query while there is nothing."""
+    """Yield notices about the user's cards that need action. Runs one query if there are none."""
     is_due = Q(next_review_at__lte=timezone.now()) | Q(is_sent_back=True)
     if not ModelCard.objects.filter(is_due, owner=owner).exists():
         return
-    seen = ModelCard.objects.filter(owner=owner).visible_to(owner)
-    if count := seen.overdue().count():
+    cards = ModelCard.objects.filter(owner=owner).visible_to(owner)
+    if count := cards.overdue().count():
         yield CardNotice(f"{_named(count)} overdue for review.", "overdue")
-    if count := seen.that_matter().filter(is_sent_back=True).count():
-        yield CardNotice(f"{_named(count)} sent back to be changed.", "sent-back")
+    if count := cards.that_matter().filter(is_sent_back=True).count():
+        yield CardNotice(f"{_named(count)} waiting for requested changes.", "sent-back")
 
 
 def _named(count: int) -> str:

@@ -1,4 +1,4 @@
-"""Tell the formats of model cards apart and read the one that came."""
+"""Detect the format of a model card file and parse it."""
 
 from collections.abc import Mapping
 from typing import BinaryIO, Final
@@ -12,22 +12,22 @@ from releases.parsers.errors import EvidenceRejected
 from releases.parsers.strict_json import read_json
 
 LARGEST: Final = 4 * 1024 * 1024
-"""Bytes. Cards with pictures in them are larger; send them without."""
+"""Cards with embedded images can exceed this. Remove the images before uploading."""
 
 VERSION: Final = "1"
-"""Changes whenever the same bytes would give another card."""
+"""Increment this whenever the same file would produce a different card."""
 
 _KNOWN: Final = (
-    "Known are Hugging Face's README.md, which begins with ---, the JSON of Google's Model Card Toolkit, and "
-    "CycloneDX JSON 1.5 to 1.7."
+    "Supported formats are Hugging Face README.md (starting with ---), Google Model Card Toolkit "
+    "JSON and CycloneDX 1.5 to 1.7 JSON."
 )
 
 
 def read_card(stream: BinaryIO, *, digest: str = "") -> Found:
-    """Return the card in a document; ``digest`` is that of the version it is for.
+    """Parse a model card. ``digest`` is the digest of the target artifact version.
 
     Raises:
-        EvidenceRejected: it is none of the known formats, or a broken one; nothing was taken.
+        EvidenceRejected: The format is unknown or the file is invalid.
     """
     stream.seek(0)
     head = stream.read(4096).removeprefix(b"\xef\xbb\xbf").lstrip()
@@ -35,16 +35,14 @@ def read_card(stream: BinaryIO, *, digest: str = "") -> Found:
     if not head:
         raise EvidenceRejected("The file is empty.")
     if head.startswith(b"---"):
-        found = read_hugging_face(_text(stream))
+        card = read_hugging_face(_text(stream))
     elif head.startswith((b"{", b"[")):
-        found = _read_json(stream, digest)
+        card = _read_json(stream, digest)
     else:
-        raise EvidenceRejected(f"This is no model card. {_KNOWN}")
-    if not found.content:
-        raise EvidenceRejected(
-            f"This {found.title} says nothing that a card of ours has a field for."
-        )
-    return found
+        raise EvidenceRejected(f"The file is not a model card. {_KNOWN}")
+    if not card.content:
+        raise EvidenceRejected(f"This {card.title} contains no fields that Gatehouse can import.")
+    return card
 
 
 def _read_json(stream: BinaryIO, digest: str) -> Found:
@@ -54,7 +52,7 @@ def _read_json(stream: BinaryIO, digest: str) -> Found:
             return read_cyclonedx(document, digest=digest)
         if any(isinstance(document.get(part), Mapping) for part in PARTS):
             return read_google(document)
-    raise EvidenceRejected(f"This is JSON, but no model card. {_KNOWN}")
+    raise EvidenceRejected(f"The JSON file is not a model card. {_KNOWN}")
 
 
 def _text(stream: BinaryIO) -> str:

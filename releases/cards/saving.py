@@ -1,4 +1,4 @@
-"""Write a revision of a card, inside of an action that has locked the version and asked who may."""
+"""Validate and write model card revisions. The calling action locks the version and checks permissions."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
@@ -25,7 +25,7 @@ LONGEST_NOTE: Final = 500
 
 @dataclass(frozen=True, kw_only=True)
 class Draft:
-    """A state of a card that somebody wants to save."""
+    """An unsaved revision of a model card."""
 
     content: Content
     owner: User | None = None
@@ -38,39 +38,43 @@ class Draft:
 
     @property
     def missing(self) -> list[str]:
-        """Titles of what a complete card needs and this one has not."""
+        """The titles of the required fields that are empty."""
         has_owner = self.owner is not None
         return missing_from(self.content, has_owner=has_owner, risk_tier=self.risk_tier)
 
 
 def check_draft(draft: Draft, version: ArtifactVersion) -> None:
-    """Refuse what cannot be saved; the content is clean already.
+    """Validate a draft whose content is already normalized.
 
     Raises:
-        InvalidInput: the version is of no model, or owner, tier or note do not fit.
+        InvalidInput: The artifact is not a model, or the owner, risk tier or note is invalid.
     """
     if version.artifact.kind != ArtifactKind.MODEL:
         kind = version.artifact.get_kind_display().lower()
-        raise InvalidInput.of("version", f"Only versions of models have cards; this is a {kind}.")
+        raise InvalidInput.of(
+            "version", f"Only models can have a model card. This artifact's kind is {kind}."
+        )
     if draft.risk_tier and draft.risk_tier not in RiskTier.values:
         tiers = ", ".join(RiskTier.values)
-        raise InvalidInput.of("risk_tier", f"{draft.risk_tier!r:.40} is none of {tiers}.")
+        raise InvalidInput.of(
+            "risk_tier", f"{draft.risk_tier!r:.40} is not a valid risk tier. Use one of: {tiers}."
+        )
     if draft.owner is not None and not may_own(draft.owner, version):
         raise InvalidInput.of(
             "owner",
-            f"{draft.owner.username} cannot answer for this card: choose a person with a role in the "
-            "project.",
+            f"{draft.owner.username} cannot own this card. Select a user, not a service account, "
+            "who has a role in the project.",
         )
     check_text("note", draft.note, longest=LONGEST_NOTE)
 
 
 def may_own(account: User, version: ArtifactVersion) -> bool:
-    """Return whether the account is a person who sees the project."""
+    """Return whether the account is a human user who can view the project."""
     return account.is_person and allowed(account, Permission.VIEW_PROJECT, version.artifact.project)
 
 
 def standing(card: ModelCard | None) -> CardRevision | None:
-    """Return the revision that stands."""
+    """Return the card's current revision."""
     if card is None:
         return None
     revision = card.revisions.select_related("owner").get(number=card.revision)
@@ -79,7 +83,7 @@ def standing(card: ModelCard | None) -> CardRevision | None:
 
 
 def is_same(revision: CardRevision | None, draft: Draft) -> bool:
-    """Return whether the draft says what stands there already."""
+    """Return whether the draft is identical to the revision."""
     if revision is None:
         return False
     owner_id = draft.owner.pk if draft.owner else None
@@ -90,8 +94,8 @@ def is_same(revision: CardRevision | None, draft: Draft) -> bool:
 def write_revision(
     card: ModelCard | None, version: ArtifactVersion, draft: Draft, *, by: User
 ) -> CardRevision:
-    """Write the next revision, with its event; open change requests are evaluated again."""
-    before = standing(card)
+    """Write the next revision, record its audit event and re-evaluate open change requests."""
+    previous = standing(card)
     card = _written(card, version, draft)
     revision = CardRevision(
         card=card,
@@ -124,7 +128,7 @@ def write_revision(
         complete=card.is_complete,
         missing=draft.missing,
         next_review_at=in_utc(card.next_review_at),
-        what=_what(before, draft),
+        what=_what(previous, draft),
     )
     mark_for_evaluation(with_version(version.pk))
     return revision
@@ -142,21 +146,21 @@ def _written(card: ModelCard | None, version: ArtifactVersion, draft: Draft) -> 
     card.revision += 1
     card.owner, card.risk_tier = draft.owner, draft.risk_tier
     card.is_complete, card.is_sent_back = not draft.missing, False
-    # A tier that rises brings the review nearer; nothing but a review puts it off.
+    # A higher risk tier can bring the review forward. Only a review can postpone it.
     card.next_review_at = min(card.next_review_at, usual_next(draft.risk_tier, after=now))
     card.save()
     return card
 
 
-def _what(before: CardRevision | None, draft: Draft) -> str:
-    """Return which fields changed, by their titles: what they say is no business of the entry."""
-    old: dict[str, Any] = before.content if before else {}
+def _what(previous: CardRevision | None, draft: Draft) -> str:
+    """Return the titles of the changed fields. Their values stay out of the audit log."""
+    old: dict[str, Any] = previous.content if previous else {}
     changed = [
         field.title for name, field in BY_NAME.items() if old.get(name) != draft.content.get(name)
     ]
-    if (before.owner_id if before else None) != (draft.owner.pk if draft.owner else None):
+    if (previous.owner_id if previous else None) != (draft.owner.pk if draft.owner else None):
         changed.append(OWNER)
-    if (before.risk_tier if before else "") != draft.risk_tier:
+    if (previous.risk_tier if previous else "") != draft.risk_tier:
         changed.append(TIER)
     return _listed(changed)
 

@@ -1,4 +1,4 @@
-"""The model card on the page of a model version (settings.MODEL_VERSION_SECTIONS)."""
+"""The model card section of a model version's page (settings.MODEL_VERSION_SECTIONS)."""
 
 from typing import Any
 
@@ -12,7 +12,7 @@ from releases.models import ModelCard
 
 
 def card_section(version: ModelVersion, caller: User) -> Section | None:
-    """Return the card in short; None before the version's digest is known: a card is about content."""
+    """Return the card summary, or None until the version's digest is known."""
     artifact_version = version.artifact_version
     if artifact_version is None:
         return None
@@ -22,18 +22,18 @@ def card_section(version: ModelVersion, caller: User) -> Section | None:
 
 
 def summary_of(version: ArtifactVersion, caller: User) -> dict[str, Any]:
-    """Return what the short form shows; two queries, and one for who may write a first card."""
+    """Return the summary's template context in two queries, plus a permission check if there is no card."""
     if version.artifact.kind != ArtifactKind.MODEL:
         return {}
     card = ModelCard.objects.filter(artifact_version=version).first()
     revision = standing(card)
-    may_edit = card is None and allowed(
+    can_edit = card is None and allowed(
         caller, Permission.EDIT_MODEL_CARD, version.artifact.project
     )
     return {
         "card": card,
         "revision": revision,
         "badges": badges_of(card) if card else [],
-        "may_edit": may_edit,
+        "may_edit": can_edit,
         "version_id": version.pk,
     }

@@ -1,4 +1,4 @@
-"""A card as pages show it."""
+"""Prepare model cards for display."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -15,7 +15,7 @@ SOON: Final = timedelta(days=30)
 
 @dataclass(frozen=True, kw_only=True)
 class ShownField:
-    """One field: a text, points, or a table."""
+    """A field displayed as text, a list or a table."""
 
     title: str
     text: str = ""
@@ -26,7 +26,7 @@ class ShownField:
 
 @dataclass(frozen=True, kw_only=True)
 class ShownGroup:
-    """Fields that belong together; ``lines`` are those of a few words."""
+    """A section of the card. ``lines`` contains its single-line fields."""
 
     id: str
     title: str
@@ -36,7 +36,7 @@ class ShownGroup:
 
 @dataclass(frozen=True, kw_only=True)
 class Badge:
-    """What ``components/badge.html`` draws."""
+    """The context of ``components/badge.html``."""
 
     label: str
     tone: str
@@ -44,7 +44,7 @@ class Badge:
 
 
 def groups_of(content: Mapping[str, Any]) -> list[ShownGroup]:
-    """Return what the card says, group by group; empty fields are left out."""
+    """Group the card's non-empty fields into sections."""
     groups = [
         _group(number, title, [BY_NAME[name] for name in names if name in content], content)
         for number, (title, names) in enumerate(GROUPS, 1)
@@ -53,13 +53,13 @@ def groups_of(content: Mapping[str, Any]) -> list[ShownGroup]:
 
 
 def badges_of(card: ModelCard) -> list[Badge]:
-    """Return how the card stands, in words."""
+    """Return the card's status badges."""
     now = timezone.now()
     badges = [
         Badge(label="Complete", tone="good", icon="circle-check")
         if card.is_complete
         else Badge(label="Incomplete", tone="warn", icon="progress"),
-        Badge(label="Sent back", tone="bad", icon="arrow-back-up")
+        Badge(label="Changes requested", tone="bad", icon="arrow-back-up")
         if card.is_sent_back
         else Badge(label="Reviewed", tone="good", icon="user-check")
         if card.is_reviewed
@@ -73,28 +73,36 @@ def badges_of(card: ModelCard) -> list[Badge]:
 
 
 def import_in_words(revision: CardRevision) -> list[str]:
-    """Return what an import did, as sentences; empty for a revision that was not imported."""
-    said = (
-        ("taken", "Taken over: {}."),
-        ("replaced", "Replaced by the document's words: {}."),
-        ("kept", "The document has other words for {}; the card's own stayed."),
+    """Describe the result of an import. Empty if the revision was not imported."""
+    templates = (
+        ("taken", "Imported: {}."),
+        ("replaced", "Overwritten: {}."),
+        ("kept", "Existing values kept, although the file differs: {}."),
     )
     return [
-        sentence.format(", ".join(revision.taken[name]))
-        for name, sentence in said
+        template.format(", ".join(revision.taken[name]))
+        for name, template in templates
         if revision.taken.get(name)
     ]
 
 
 def _group(
-    number: int, title: str, said: Sequence[CardField], content: Mapping[str, Any]
+    number: int, title: str, card_fields: Sequence[CardField], content: Mapping[str, Any]
 ) -> ShownGroup:
-    short = {Shape.LINE, Shape.WORD}
+    single_line = {Shape.LINE, Shape.WORD}
     return ShownGroup(
         id=f"group-{number}",
         title=title,
-        lines=[_shown(each, content[each.name]) for each in said if each.shape in short],
-        fields=[_shown(each, content[each.name]) for each in said if each.shape not in short],
+        lines=[
+            _shown(card_field, content[card_field.name])
+            for card_field in card_fields
+            if card_field.shape in single_line
+        ],
+        fields=[
+            _shown(card_field, content[card_field.name])
+            for card_field in card_fields
+            if card_field.shape not in single_line
+        ],
     )
 
 

@@ -1,4 +1,4 @@
-"""What a new card may begin with: what MLflow says of the version, or another version's card."""
+"""Prefill a new model card from MLflow metadata and from another version's card."""
 
 from typing import Any
 
@@ -10,56 +10,58 @@ from releases.models import CardRevision, CardSource
 
 
 def begun(version: ArtifactVersion) -> tuple[Content, CardSource, CardRevision | None]:
-    """Return content for the first revision, where it is from, and the earlier card if it is from one.
+    """Return the first revision's content, its source, and the revision it was copied from, if any.
 
-    People's words come from the newest card of the model's other versions; data and metrics never do, they
-    are the version's own.
+    Descriptive fields come from the latest card of the model's other versions. Datasets and metrics
+    are specific to a version and are never copied.
     """
-    before = _newest_other(version)
+    previous = _newest_other(version)
     content: Content = {}
-    if before is not None:
-        own = {"datasets", "metrics"}
-        content = {name: value for name, value in before.content.items() if name not in own}
+    if previous is not None:
+        version_specific = {"datasets", "metrics"}
+        content = {
+            name: value for name, value in previous.content.items() if name not in version_specific
+        }
     content |= content_of(ModelVersion.objects.filter(artifact_version=version).first())
-    source = CardSource.COPIED if before else CardSource.SNAPSHOT
-    return content, source if content else CardSource.EDITED, before
+    source = CardSource.COPIED if previous else CardSource.SNAPSHOT
+    return content, source if content else CardSource.EDITED, previous
 
 
 def content_of(record: ModelVersion | None) -> Content:
-    """Return data, metrics, inputs and outputs as they were when the version was taken in."""
+    """Return the datasets, metrics, inputs and outputs recorded when the version was synced."""
     if record is None:
         return {}
-    found = Found(CardSource.SNAPSHOT, "snapshot")
-    found.take("overview", record.description, "description")
-    found.take_rows("datasets", [("datasets", _dataset(each)) for each in record.datasets])
-    # A card's rows do not say who measured: another run's values stay beside the card.
-    own = [each for each in record.metrics if not each.get("run")]
-    found.take_rows("metrics", [("metrics", _metric(each)) for each in own])
+    card = Found(CardSource.SNAPSHOT, "snapshot")
+    card.take("overview", record.description, "description")
+    card.take_rows("datasets", [("datasets", _dataset(dataset)) for dataset in record.datasets])
+    # Card rows do not record their source, so metrics from other runs are left out.
+    own_metrics = [metric for metric in record.metrics if not metric.get("run")]
+    card.take_rows("metrics", [("metrics", _metric(metric)) for metric in own_metrics])
     for name in ("inputs", "outputs"):
         columns = record.signature.get(name, [])
-        found.take_rows(name, [(name, _column(each)) for each in columns])
-    return found.content
+        card.take_rows(name, [(name, _column(column)) for column in columns])
+    return card.content
 
 
-def _dataset(each: dict[str, Any]) -> dict[str, str]:
+def _dataset(dataset: dict[str, Any]) -> dict[str, str]:
     return {
-        "name": each["name"],
-        "description": each["context"],
-        "digest": each["digest"],
-        "link": each["source"].replace(" ", "%20"),
+        "name": dataset["name"],
+        "description": dataset["context"],
+        "digest": dataset["digest"],
+        "link": dataset["source"].replace(" ", "%20"),
     }
 
 
-def _metric(each: dict[str, Any]) -> dict[str, str]:
-    name, _, where = str(each["key"]).partition("__")
-    is_slice = bool(name) and "=" in where
-    value = each.get("said") if each["value"] is None else repr(each["value"])
-    kind = name if is_slice else str(each["key"])
-    return {"type": kind, "value": value or "", "slice": where if is_slice else ""}
+def _metric(metric: dict[str, Any]) -> dict[str, str]:
+    name, _, slice_name = str(metric["key"]).partition("__")
+    is_slice = bool(name) and "=" in slice_name
+    value = metric.get("said") if metric["value"] is None else repr(metric["value"])
+    kind = name if is_slice else str(metric["key"])
+    return {"type": kind, "value": value or "", "slice": slice_name if is_slice else ""}
 
 
-def _column(each: dict[str, Any]) -> str:
-    return ": ".join(filter(None, (str(each.get("name") or ""), str(each.get("type") or ""))))
+def _column(column: dict[str, Any]) -> str:
+    return ": ".join(filter(None, (str(column.get("name") or ""), str(column.get("type") or ""))))
 
 
 def _newest_other(version: ArtifactVersion) -> CardRevision | None:

@@ -1,1 +1,1 @@
-"""Champion against challenger: what is known of both, and what is different about them."""
+"""Compare a challenger (the version under review) with the champion (the deployed version)."""

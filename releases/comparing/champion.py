@@ -1,4 +1,4 @@
-"""What serves in an environment: the version of an artifact that was put there last, with success."""
+"""Find champions: the last successfully deployed version of each artifact in an environment."""
 
 from collections.abc import Collection, Iterable, Mapping
 from typing import TypeAlias
@@ -7,18 +7,20 @@ from releases.present import Present, present_in
 
 Champion: TypeAlias = Present
 Champions: TypeAlias = Mapping[tuple[int, int], Champion]
-"""By environment and artifact, both by id."""
+"""Keyed by environment ID and artifact ID."""
 
 
 def champions_in(
     environments: Collection[int], artifacts: Collection[int], *, before: int | None = None
 ) -> Champions:
-    """Return what serves there; with ``before``, what served before that deployment. One query."""
+    """Return the champions in one query. With ``before``, as they were before that deployment."""
     return champions_of(present_in(environments, artifacts, before=before))
 
 
 def champions_of(present: Iterable[Present]) -> Champions:
-    """Return what is there for certain."""
+    """Index deployed versions as champions, excluding those in an unknown state."""
     return {
-        (each.environment_id, each.version.artifact_id): each for each in present if each.is_certain
+        (deployed.environment_id, deployed.version.artifact_id): deployed
+        for deployed in present
+        if deployed.is_certain
     }

@@ -1,4 +1,4 @@
-"""What is different between the version under review and the one that serves now."""
+"""Compute the differences between the version under review and the deployed version."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -12,7 +12,7 @@ from releases.comparing.known import Known
 from releases.gates.measures import Key, Measure, pair_of
 from releases.policy_document import Policy
 
-#: Where no policy says what is better; the last word of the name decides: val_auc, latency.p95_ms.
+# Defaults for metrics without a direction in the policy, matched by the last part of the name.
 _GREATER: Final = frozenset(
     {
         "accuracy", "auc", "roc_auc", "pr_auc", "f1", "precision", "recall", "r2", "gini", "ks", "tpr",
@@ -31,7 +31,7 @@ _PREFIXES: Final = ("val_", "test_", "eval_", "validation_", "holdout_", "train_
 
 
 class Change(StrEnum):
-    """How the challenger's value is against the champion's."""
+    """How the challenger's value compares with the champion's."""
 
     BETTER = "better"
     WORSE = "worse"
@@ -43,7 +43,7 @@ class Change(StrEnum):
 
 @dataclass(frozen=True, kw_only=True)
 class MetricLine:
-    """One metric, for the whole or for a slice, on both sides."""
+    """Both versions' values of one metric, overall or for a slice."""
 
     metric: str
     slice: str
@@ -56,25 +56,24 @@ class MetricLine:
         """Challenger minus champion."""
         if self.challenger is None or self.champion is None:
             return None
-        ours, theirs = self.challenger.value, self.champion.value
-        return None if ours is None or theirs is None else ours - theirs
+        new_value, old_value = self.challenger.value, self.champion.value
+        return None if new_value is None or old_value is None else new_value - old_value
 
     @property
     def relative(self) -> Decimal | None:
-        """The difference as a share of the champion's magnitude."""
+        """The difference relative to the champion's absolute value."""
         base = self.champion.value if self.champion else None
         return None if self.difference is None or not base else self.difference / abs(base)
 
     @property
     def gain(self) -> Decimal | None:
-        """The relative difference, positive where it is better; None where nobody says what is better."""
+        """The relative difference, positive for an improvement. None if the direction is unknown."""
         if self.relative is None or self.greater_is_better is None:
             return None
         return self.relative if self.greater_is_better else -self.relative
 
     @property
     def change(self) -> Change:
-        """What it means."""
         if self.challenger is None:
             return Change.ONLY_CHAMPION
         if self.champion is None:
@@ -89,15 +88,15 @@ class MetricLine:
 
     @property
     def on_other_data(self) -> bool:
-        """Whether both sides say what they were measured on, and it is not the same."""
-        ours = self.challenger.dataset if self.challenger else ""
-        theirs = self.champion.dataset if self.champion else ""
-        return bool(ours and theirs and ours != theirs)
+        """Whether the two values are known to be measured on different datasets."""
+        new_dataset = self.challenger.dataset if self.challenger else ""
+        old_dataset = self.champion.dataset if self.champion else ""
+        return bool(new_dataset and old_dataset and new_dataset != old_dataset)
 
 
 @dataclass(frozen=True, kw_only=True)
 class ValueLine:
-    """A parameter, or a fact about the training, on both sides; empty where a side has none."""
+    """Both versions' values of a parameter or code property. Missing values are empty."""
 
     name: str
     change: str
@@ -107,7 +106,7 @@ class ValueLine:
 
 @dataclass(frozen=True, kw_only=True)
 class Comparison:
-    """Everything that is different; ``champion`` is None where nothing serves."""
+    """The differences between two versions. ``champion`` is None if nothing is deployed."""
 
     challenger: Known
     champion: Known | None
@@ -120,15 +119,14 @@ class Comparison:
 
     @property
     def is_same(self) -> bool:
-        """Whether the version under review is what serves."""
-        theirs = self.champion
-        return theirs is not None and theirs.version.digest == self.challenger.version.digest
+        """Whether the version under review is already deployed."""
+        champion = self.champion
+        return champion is not None and champion.version.digest == self.challenger.version.digest
 
 
 def compare(
     challenger: Known, champion: Known | None, serving: Champion | None, policy: Policy | None
 ) -> Comparison:
-    """Return what is different."""
     lines = list(_metrics(challenger, champion, directions_of(policy)))
     return Comparison(
         challenger=challenger,
@@ -143,20 +141,20 @@ def compare(
 
 
 def directions_of(policy: Policy | None) -> dict[str, bool]:
-    """Return what the policy's comparisons say about which direction is better."""
+    """Return whether higher is better for each metric that the policy's gates compare."""
     gates = policy.gates if policy else ()
     return {
-        each.metric: each.greater_is_better
+        metric.metric: metric.greater_is_better
         for gate in gates
         if gate.compare
-        for each in gate.compare.metrics
+        for metric in gate.compare.metrics
     }
 
 
-def direction_of(metric: str, said: Mapping[str, bool]) -> bool | None:
-    """Return whether greater is better: the policy's word, else what is known of such names, else None."""
-    if metric in said:
-        return said[metric]
+def direction_of(metric: str, directions: Mapping[str, bool]) -> bool | None:
+    """Return whether higher is better, from the policy or the metric's name. None if unknown."""
+    if metric in directions:
+        return directions[metric]
     name = metric.rpartition(".")[2].lower()
     for prefix in _PREFIXES:
         name = name.removeprefix(prefix)
@@ -166,18 +164,18 @@ def direction_of(metric: str, said: Mapping[str, bool]) -> bool | None:
 
 
 def _metrics(
-    challenger: Known, champion: Known | None, said: Mapping[str, bool]
+    challenger: Known, champion: Known | None, directions: Mapping[str, bool]
 ) -> Iterator[MetricLine]:
-    theirs = champion.measures if champion else type(challenger.measures)()
-    keys: Iterable[Key] = dict.fromkeys([*challenger.measures, *theirs])
+    champion_measures = champion.measures if champion else type(challenger.measures)()
+    keys: Iterable[Key] = dict.fromkeys([*challenger.measures, *champion_measures])
     for key in sorted(keys):
-        ours, other = pair_of(challenger.measures, theirs, key)
+        new_measure, old_measure = pair_of(challenger.measures, champion_measures, key)
         yield MetricLine(
             metric=key[0],
             slice=key[1],
-            challenger=ours,
-            champion=other,
-            greater_is_better=direction_of(key[0], said),
+            challenger=new_measure,
+            champion=old_measure,
+            greater_is_better=direction_of(key[0], directions),
         )
 
 
@@ -191,11 +189,11 @@ def _code(challenger: Known, champion: Known | None) -> list[ValueLine]:
     new = challenger.version
     old = champion.version if champion else None
     lines = [_value("Commit", old.commit if old else None, new.commit)]
-    ours = challenger.record
-    theirs = champion.record if champion else None
-    if ours or theirs:
-        lines.append(_value("Branch", _branch(theirs), _branch(ours)))
-        lines.append(_value("Flavours", _flavours(theirs), _flavours(ours)))
+    new_record = challenger.record
+    old_record = champion.record if champion else None
+    if new_record or old_record:
+        lines.append(_value("Branch", _branch(old_record), _branch(new_record)))
+        lines.append(_value("Flavors", _flavours(old_record), _flavours(new_record)))
     return [line for line in lines if line.old or line.new]
 
 
@@ -204,14 +202,14 @@ def _branch(record: Any) -> str:
 
 
 def _flavours(record: Any) -> str:
-    """Return ``sklearn 1.9.1``: the flavours with the version that each names."""
+    """Format the MLflow flavors with their versions, such as ``sklearn 1.9.1``."""
     if record is None:
         return ""
-    said = []
+    flavors = []
     for name, facts in sorted(record.flavours.items()):
         version = facts.get(f"{name}_version", "") if isinstance(facts, Mapping) else ""
-        said.append(f"{name} {version}".strip())
-    return ", ".join(said)
+        flavors.append(f"{name} {version}".strip())
+    return ", ".join(flavors)
 
 
 def _value(name: str, old: str | None, new: str | None) -> ValueLine:

@@ -1,7 +1,7 @@
-"""What data changed since the champion: the same, another state, added, removed, or it cannot be said.
+"""Classify each dataset as unchanged, changed, added, removed or unknown compared with the champion.
 
-Digests are compared only with digests that were made alike. The same weak digest proves nothing, so it is
-"cannot be said"; another digest made alike means other content, however weak it is.
+Only digests of the same algorithm are compared. Equal weak digests prove nothing, so the result is
+unknown. Different digests always mean different content, even if the algorithm is weak.
 """
 
 from collections import defaultdict
@@ -13,19 +13,19 @@ from releases.comparing.datasets import Dataset, Pin
 from releases.parsers.pins import ALGORITHMS, STRONG
 
 CHANGES: Final = ("changed", "unknown", "added", "removed", "unchanged")
-"""In the order in which people want to see them."""
+"""In display order."""
 _WORDS: Final = {
     "changed": "changed",
-    "unknown": "cannot be said",
+    "unknown": "unknown",
     "added": "added",
     "removed": "removed",
-    "unchanged": "the same",
+    "unchanged": "unchanged",
 }
 
 
 @dataclass(frozen=True, kw_only=True)
 class DataLine:
-    """A data set that went into one of the two, or both. ``sentence`` says why the change is that."""
+    """A dataset used by one or both versions. ``sentence`` explains the classification."""
 
     name: str
     context: str
@@ -40,13 +40,13 @@ class DataLine:
 
 
 def lines_of(new: Sequence[Dataset], old: Sequence[Dataset] | None) -> list[DataLine]:
-    """Return one line for each data set of either; ``old`` is None where nothing serves."""
+    """Return one line per dataset of either version. ``old`` is None if nothing is deployed."""
     lines = list(_lines(new, old))
     return sorted(lines, key=lambda line: CHANGES.index(line.change))
 
 
 def in_words(lines: Sequence[DataLine]) -> str:
-    """Return how many of each, such as ``1 changed, 2 the same``."""
+    """Summarize the changes, such as ``1 changed, 2 unchanged``."""
     changes = [line.change for line in lines]
     return ", ".join(
         f"{changes.count(change)} {_WORDS[change]}" for change in CHANGES if change in changes
@@ -55,71 +55,77 @@ def in_words(lines: Sequence[DataLine]) -> str:
 
 def _lines(new: Sequence[Dataset], old: Sequence[Dataset] | None) -> Iterator[DataLine]:
     if old is None:
-        yield from (_line(None, each, "added", "") for each in new)
+        yield from (_line(None, dataset, "added", "") for dataset in new)
         return
-    left: dict[str, list[Dataset]] = defaultdict(list)
-    for each in old:
-        left[each.name].append(each)
-    says, said = _sources(new), _sources(old)
-    for ours in sorted(new, key=lambda each: not _has_same_state(each, left[each.name])):
-        theirs = _other_side(ours, left[ours.name])
-        if theirs is not None:
-            left[ours.name].remove(theirs)
-            yield _line(theirs, ours, *_compared(theirs, ours))
+    unmatched: dict[str, list[Dataset]] = defaultdict(list)
+    for dataset in old:
+        unmatched[dataset.name].append(dataset)
+    new_sources, old_sources = _sources(new), _sources(old)
+    for current in sorted(
+        new, key=lambda dataset: not _has_same_state(dataset, unmatched[dataset.name])
+    ):
+        previous = _other_side(current, unmatched[current.name])
+        if previous is not None:
+            unmatched[current.name].remove(previous)
+            yield _line(previous, current, *_compared(previous, current))
         else:
-            yield _line(None, ours, *_alone(ours, said, "added", "The champion's"))
-    for each in (each for named in left.values() for each in named):
-        yield _line(each, None, *_alone(each, says, "removed", "This version's"))
+            yield _line(None, current, *_alone(current, old_sources, "added", "The champion's"))
+    for dataset in (dataset for group in unmatched.values() for dataset in group):
+        yield _line(dataset, None, *_alone(dataset, new_sources, "removed", "This version's"))
 
 
-def _other_side(ours: Dataset, left: Sequence[Dataset]) -> Dataset | None:
-    """Return the same data set of the other side; of several the one in the same state."""
-    same = [each for each in left if _is_same(ours, each)]
-    return next((each for each in same if _has_same_state(ours, [each])), next(iter(same), None))
+def _other_side(current: Dataset, unmatched: Sequence[Dataset]) -> Dataset | None:
+    """Find the matching dataset of the other version, preferring one with the same digest."""
+    matches = [dataset for dataset in unmatched if _is_same(current, dataset)]
+    return next(
+        (dataset for dataset in matches if _has_same_state(current, [dataset])),
+        next(iter(matches), None),
+    )
 
 
-def _has_same_state(ours: Dataset, others: Sequence[Dataset]) -> bool:
-    digests = {pin.digest for pin in ours.pins if pin.digest}
+def _has_same_state(current: Dataset, others: Sequence[Dataset]) -> bool:
+    digests = {pin.digest for pin in current.pins if pin.digest}
     return any(
-        _is_same(ours, each) and digests & {pin.digest for pin in each.pins} for each in others
+        _is_same(current, dataset) and digests & {pin.digest for pin in dataset.pins}
+        for dataset in others
     )
 
 
 def _sources(datasets: Sequence[Dataset]) -> set[str]:
-    """Return who names data at all."""
-    return {pin.said_by for each in datasets for pin in each.pins}
+    """Return the sources that report at least one dataset."""
+    return {pin.said_by for dataset in datasets for pin in dataset.pins}
 
 
-def _is_same(ours: Dataset, theirs: Dataset) -> bool:
-    if ours.key == theirs.key:
+def _is_same(current: Dataset, previous: Dataset) -> bool:
+    if current.key == previous.key:
         return True
-    return ours.name == theirs.name and not (ours.context and theirs.context)
+    return current.name == previous.name and not (current.context and previous.context)
 
 
 def _compared(old: Dataset, new: Dataset) -> tuple[str, str]:
-    """Return change and sentence of a data set that both name."""
-    for ours in new.pins:
-        for theirs in old.pins:
-            if ours.digest and theirs.digest and ours.algorithm == theirs.algorithm:
-                return _judged(theirs, ours)
-    for each, whose in ((old, "the champion"), (new, "this version")):
-        if not each.best.digest:
-            return "unknown", f"No digest is recorded for {whose}."
-    words = [ALGORITHMS[each.best.algorithm].words for each in (old, new)]
+    """Return the change type and explanation for a dataset that both versions use."""
+    for current in new.pins:
+        for previous in old.pins:
+            if current.digest and previous.digest and current.algorithm == previous.algorithm:
+                return _judged(previous, current)
+    for dataset, owner_label in ((old, "the champion"), (new, "this version")):
+        if not dataset.best.digest:
+            return "unknown", f"No digest is recorded for {owner_label}."
+    algorithm_names = [ALGORITHMS[dataset.best.algorithm].words for dataset in (old, new)]
     return (
         "unknown",
-        f"Named by {words[0]} for the champion and by {words[1]} here; the two cannot be compared.",
+        f"Cannot compare the champion's {algorithm_names[0]} with this version's {algorithm_names[1]}.",
     )
 
 
 def _judged(old: Pin, new: Pin) -> tuple[str, str]:
-    """Return change and sentence of two digests that were made alike."""
-    words = ALGORITHMS[new.algorithm].words
+    """Return the change type and explanation for two digests of the same algorithm."""
+    algorithm_name = ALGORITHMS[new.algorithm].words
     if old.digest != new.digest:
-        return "changed", f"Another {words}{_versions(old, new)}."
+        return "changed", f"Different {algorithm_name}{_versions(old, new)}."
     if STRONG in {old.strength, new.strength}:
-        return "unchanged", f"The same {words}."
-    return "unknown", f"The same {words}, which is {ALGORITHMS[new.algorithm].proves}."
+        return "unchanged", f"Same {algorithm_name}."
+    return "unknown", f"Same {algorithm_name} ({ALGORITHMS[new.algorithm].proves})."
 
 
 def _versions(old: Pin, new: Pin) -> str:
@@ -128,42 +134,42 @@ def _versions(old: Pin, new: Pin) -> str:
     (table, _, before), (other, _, after) = (
         pin.digest.removeprefix("delta:").rpartition("@") for pin in (old, new)
     )
-    return f": {before} then, {after} now" if table == other else ", of another table"
+    return f": changed from {before} to {after}" if table == other else ", from a different table"
 
 
-def _alone(each: Dataset, others: set[str], change: str, whose: str) -> tuple[str, str]:
-    """Return change and sentence of a data set of one side only; the other may have kept silent."""
-    silent = [pin.said_by for pin in each.pins if pin.said_by not in others]
-    if len(silent) == len(each.pins):
-        return "unknown", f"{whose} {silent[0]} names no data, or there is none."
+def _alone(dataset: Dataset, others: set[str], change: str, owner_label: str) -> tuple[str, str]:
+    """Classify a dataset that only one version lists. The other's source may not report datasets."""
+    missing_sources = [pin.said_by for pin in dataset.pins if pin.said_by not in others]
+    if len(missing_sources) == len(dataset.pins):
+        return "unknown", f"{owner_label} {missing_sources[0]} is missing or lists no datasets."
     return change, ""
 
 
 def _line(old: Dataset | None, new: Dataset | None, change: str, sentence: str) -> DataLine:
-    shown = _pair(old, new)
-    named = new or old
-    if named is None:
-        raise ValueError("A line is about a data set of one of the two.")
+    pins = _pair(old, new)
+    dataset = new or old
+    if dataset is None:
+        raise ValueError("At least one of the two datasets is required.")
     return DataLine(
-        name=named.name,
-        context=named.context,
+        name=dataset.name,
+        context=dataset.context,
         change=change,
         sentence=sentence,
-        old_digest=shown[0].digest if shown[0] else "",
-        old_strength=shown[0].strength if shown[0] else "",
-        old_said_by=shown[0].said_by if shown[0] else "",
-        new_digest=shown[1].digest if shown[1] else "",
-        new_strength=shown[1].strength if shown[1] else "",
-        new_said_by=shown[1].said_by if shown[1] else "",
+        old_digest=pins[0].digest if pins[0] else "",
+        old_strength=pins[0].strength if pins[0] else "",
+        old_said_by=pins[0].said_by if pins[0] else "",
+        new_digest=pins[1].digest if pins[1] else "",
+        new_strength=pins[1].strength if pins[1] else "",
+        new_said_by=pins[1].said_by if pins[1] else "",
     )
 
 
 def _pair(old: Dataset | None, new: Dataset | None) -> tuple[Pin | None, Pin | None]:
-    """Return the two digests to show: made alike where there are such, else the best of each."""
+    """Return the two digests to display: of the same algorithm if possible, otherwise the strongest."""
     if old is None or new is None:
         return (old.best if old else None), (new.best if new else None)
-    for ours in new.pins:
-        for theirs in old.pins:
-            if ours.digest and ours.algorithm == theirs.algorithm:
-                return theirs, ours
+    for current in new.pins:
+        for previous in old.pins:
+            if current.digest and current.algorithm == previous.algorithm:
+                return previous, current
     return old.best, new.best

@@ -1,4 +1,4 @@
-"""The data a version was made from, as the MLflow run, a dvc.lock and reports about data sets name it."""
+"""Collect a version's training datasets from its MLflow run, dvc.lock and dataset reports."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
@@ -12,19 +12,19 @@ from releases.models import Evidence
 from releases.parsers.pins import ALGORITHMS, NONE, STRENGTHS, WEAK, algorithm_of
 
 MLFLOW: Final = "MLflow run"
-SAID_BY: Final[Mapping[str, str]] = {"datasets": "report about data sets", "dvc": "dvc.lock"}
+SAID_BY: Final[Mapping[str, str]] = {"datasets": "dataset report", "dvc": "dvc.lock"}
 SOURCE: Final = "source"
 MADE: Final = "made"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Pin:
-    """What somebody says names the state of a data set.
+    """A digest that identifies the state of a dataset.
 
     Attributes:
-        algorithm: a key of ``ALGORITHMS``; empty for no digest.
-        strength: whether the digest identifies the content: strong, weak or none.
-        said_by: the MLflow run, the dvc.lock or the report, in words.
+        algorithm: A key of ``ALGORITHMS``, or an empty string if there is no digest.
+        strength: How reliably the digest identifies the content: strong, weak or none.
+        reported_by: The display name of the source: the MLflow run, dvc.lock or report.
     """
 
     digest: str
@@ -34,25 +34,25 @@ class Pin:
 
     @property
     def proves(self) -> str:
-        """What the same digest means, in a few words."""
+        """A short description of what equal digests prove."""
         return ALGORITHMS[self.algorithm].proves
 
     @property
     def rank(self) -> tuple[int, bool]:
-        """How much it is worth."""
+        """A sort key that is higher for more reliable digests."""
         return STRENGTHS.index(self.strength), ALGORITHMS[self.algorithm].is_cryptographic
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Dataset:
-    """One data set, named by at least one of the sources.
+    """A dataset reported by at least one source.
 
     Attributes:
-        context: what it was for, such as training; empty if nobody says.
-        role: whether it came from outside, or a stage of the pipeline made it.
-        pins: what names its state, the best first.
-        path: what the dvc.lock calls it; empty if it does not.
-        details: what else was said, in words, such as the operation that made a table's version.
+        context: Its purpose, such as training. Empty if unknown.
+        role: Whether it is an external input or the output of a pipeline stage.
+        pins: Its digests, strongest first.
+        path: Its path in dvc.lock, if any.
+        details: Further information, such as the operation that created a table version.
     """
 
     name: str
@@ -65,39 +65,39 @@ class Dataset:
 
     @property
     def best(self) -> Pin:
-        """What names its state best."""
+        """The strongest digest."""
         return self.pins[0]
 
     @property
     def key(self) -> tuple[str, str]:
-        """What makes it the same data set in another version."""
+        """Identifies the dataset across versions."""
         return self.name, self.context
 
 
 def datasets_of(record: ModelVersion | None, reports: Sequence[Evidence]) -> list[Dataset]:
-    """Return the data sets, those of the MLflow run first; what two sources name is one data set."""
-    found = _Found()
-    for each in _of_run(record) if record else ():
-        found.add(each)
+    """Return the datasets, MLflow's first, merging those that several sources report."""
+    index = _Found()
+    for dataset in _of_run(record) if record else ():
+        index.add(dataset)
     for report in reports:
-        for each in _of_report(report):
-            found.add(each)
-    return found.datasets
+        for dataset in _of_report(report):
+            index.add(dataset)
+    return index.datasets
 
 
 class _Found:
-    """Data sets as they are found, by name and by the last part of their address: there may be thousands."""
+    """Merge datasets. They are indexed by name and last URI segment, as there can be thousands."""
 
     def __init__(self) -> None:
         self.datasets: list[Dataset] = []
         self._near: dict[str, list[int]] = defaultdict(list)
 
     def add(self, new: Dataset) -> None:
-        """Add it, or its digest to the data set that it is."""
-        near = self._near[new.name] + self._near[_last_of(new.name)]
-        same = {index for index in near if _is_named_otherwise(self.datasets[index], new)}
-        if len(same) == 1:
-            index = same.pop()
+        """Add a dataset, or merge its digest into the one it matches."""
+        candidates = self._near[new.name] + self._near[_last_of(new.name)]
+        matches = {index for index in candidates if _is_named_otherwise(self.datasets[index], new)}
+        if len(matches) == 1:
+            index = matches.pop()
             self.datasets[index] = _joined(self.datasets[index], new)
             return
         for key in {new.name, _last_of(new.source)} - {""}:
@@ -106,10 +106,10 @@ class _Found:
 
 
 def _of_run(record: ModelVersion) -> Iterator[Dataset]:
-    # MLflow calls every data set without a name "dataset": the same name is not the same data.
+    # MLflow names every unnamed dataset "dataset", so equal names do not imply equal data.
     rows: Mapping[tuple[str, str, str], Mapping[str, Any]] = {
-        (each["name"], each.get("context", ""), each.get("digest", "")): each
-        for each in record.datasets
+        (dataset["name"], dataset.get("context", ""), dataset.get("digest", "")): dataset
+        for dataset in record.datasets
     }
     for (name, context, digest), row in rows.items():
         pins = [_pin_of_run(digest, row.get("strength", NONE))]
@@ -126,31 +126,31 @@ def _pin_of_run(digest: str, strength: str) -> Pin:
 
 
 def _of_report(report: Evidence) -> Iterator[Dataset]:
-    for each in report.facts["datasets"]:
+    for entry in report.facts["datasets"]:
         pin = Pin(
-            digest=each["digest"],
-            algorithm=each["algorithm"],
-            strength=each["strength"],
+            digest=entry["digest"],
+            algorithm=entry["algorithm"],
+            strength=entry["strength"],
             said_by=SAID_BY[report.kind],
         )
         yield Dataset(
-            name=each["name"],
-            context=each.get("context", ""),
-            source=each.get("source", ""),
-            role=each["role"],
-            path=each["name"] if report.kind == "dvc" else "",
+            name=entry["name"],
+            context=entry.get("context", ""),
+            source=entry.get("source", ""),
+            role=entry["role"],
+            path=entry["name"] if report.kind == "dvc" else "",
             pins=(pin,),
-            details=_details(each),
+            details=_details(entry),
         )
 
 
-def _details(said: Mapping[str, Any]) -> str:
-    delta = said.get("delta")
+def _details(entry: Mapping[str, Any]) -> str:
+    delta = entry.get("delta")
     if delta:
         parts = [f"version {delta['version']}", delta["operation"], delta["timestamp"][:10]]
         return ", ".join(part for part in parts if part)
-    made_by = said.get("made_by")
-    return f"made by {', '.join(made_by)}" if made_by else ""
+    made_by = entry.get("made_by")
+    return f"created by {', '.join(made_by)}" if made_by else ""
 
 
 def _joined(old: Dataset, new: Dataset) -> Dataset:
@@ -166,29 +166,29 @@ def _joined(old: Dataset, new: Dataset) -> Dataset:
 
 
 def _is_named_otherwise(old: Dataset, new: Dataset) -> bool:
-    """Return whether another source names the same data set; what one source tells apart stays apart."""
-    said_by = {pin.said_by for pin in old.pins}
-    return _is_same(old, new) and not any(pin.said_by in said_by for pin in new.pins)
+    """Return whether two different sources report the same dataset. One source's entries never merge."""
+    sources = {pin.said_by for pin in old.pins}
+    return _is_same(old, new) and not any(pin.said_by in sources for pin in new.pins)
 
 
 def _is_same(old: Dataset, new: Dataset) -> bool:
-    """By name and use; or by the path in DVC with which the address in MLflow ends."""
+    """Match by name and context, or by a DVC path that is a suffix of the MLflow URI."""
     if old.name == new.name:
         return not (old.context and new.context) or old.context == new.context
     return old.source == new.name or old.source.endswith(f"/{new.name}")
 
 
-def _last_of(address: str) -> str:
-    return address.rpartition("/")[2]
+def _last_of(uri: str) -> str:
+    return uri.rpartition("/")[2]
 
 
 def _address(source: str) -> str:
-    """Return the address in what MLflow keeps of a source: JSON with a uri or a path, or plain text."""
+    """Extract the URI from an MLflow dataset source, which is either JSON or plain text."""
     if not source.startswith("{"):
         return source
     try:
         document = orjson.loads(source)
     except orjson.JSONDecodeError:
         return source
-    found = [document.get(name) for name in ("uri", "url", "path", "delta_table_name")]
-    return next((each for each in found if isinstance(each, str) and each), source)
+    values = [document.get(name) for name in ("uri", "url", "path", "delta_table_name")]
+    return next((value for value in values if isinstance(value, str) and value), source)

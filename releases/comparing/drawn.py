@@ -1,7 +1,7 @@
-"""A comparison as pages show it: words, numbers as text, and where the marks of the drawings stand.
+"""Prepare a comparison for display: labels, formatted numbers and chart positions.
 
-Drawings are SVG without a view box: positions are per cent of the width, so that they fit every screen
-and nothing in them is scaled. Their numbers stand beside them as text.
+Charts are SVG without a viewBox. Positions are percentages of the width, so they fit any screen
+without scaling. Every value is also shown as text.
 """
 
 from collections.abc import Iterable, Sequence
@@ -25,24 +25,24 @@ MOST_METRICS: Final = 60
 MOST_GROUPS: Final = 40
 MOST_VALUES: Final = 100
 _SMALLEST_SCALE: Final = Decimal("0.02")
-"""Bars reach their full length at 2 % at least, so that noise does not look like news."""
-_NOTHING: Final = "–"  # noqa: RUF001 -- a dash as in tables
+"""A full-length bar represents at least 2%, so that noise does not look significant."""
+_NOTHING: Final = "–"  # noqa: RUF001 -- intentional en dash
 _HASHES: Final = frozenset({"sha256", "sha512", "md5", "md5-dos2unix"})
 _DIGITS: Final = 12
 _TONES: Final = {Change.BETTER: "good", Change.WORSE: "bad"}
 _WORDS: Final = {
     Change.BETTER: "better",
     Change.WORSE: "worse",
-    Change.SAME: "the same",
+    Change.SAME: "unchanged",
     Change.DIFFERENT: "different",
-    Change.ONLY_CHALLENGER: "only here",
-    Change.ONLY_CHAMPION: "not measured here",
+    Change.ONLY_CHALLENGER: "only in this version",
+    Change.ONLY_CHAMPION: "only in the champion",
 }
 
 
 @dataclass(frozen=True, kw_only=True)
 class Bar:
-    """A bar from the middle, to the right where it is better; per cent of the width."""
+    """A bar that extends from the center, to the right for improvements. Values are percentages."""
 
     x: str
     width: str
@@ -51,7 +51,7 @@ class Bar:
 
 @dataclass(frozen=True, kw_only=True)
 class MetricRow:
-    """One metric as a row of the table."""
+    """A row of the metrics table."""
 
     name: str
     champion: str
@@ -67,7 +67,7 @@ class MetricRow:
 
 @dataclass(frozen=True, kw_only=True)
 class SliceRow:
-    """One group: both values, and where their marks stand."""
+    """Both versions' values for one group, and their chart positions."""
 
     group: str
     n: str
@@ -84,7 +84,7 @@ class SliceRow:
 
 @dataclass(frozen=True, kw_only=True)
 class SliceChart:
-    """One metric by the groups of one attribute."""
+    """A chart of one metric across the groups of one attribute."""
 
     id: str
     title: str
@@ -94,19 +94,19 @@ class SliceChart:
 
     @property
     def has_worse(self) -> bool:
-        """Whether some group is worse off: then the page shows it at once."""
+        """Whether any group got worse, in which case the page expands the chart."""
         return any(row.tone == "bad" for row in self.rows)
 
     @property
     def words(self) -> str:
-        """What changed, such as ``2 better, 1 worse``."""
-        words = [row.word for row in self.rows]
-        return ", ".join(f"{words.count(word)} {word}" for word in dict.fromkeys(words))
+        """A summary, such as ``2 better, 1 worse``."""
+        labels = [row.word for row in self.rows]
+        return ", ".join(f"{labels.count(label)} {label}" for label in dict.fromkeys(labels))
 
 
 @dataclass(frozen=True, kw_only=True)
 class FairRow:
-    """How far the groups of an attribute are apart."""
+    """The disparity between the groups of one attribute."""
 
     attribute: str
     sentence: str
@@ -133,7 +133,7 @@ class DiffRow:
 
 @dataclass(frozen=True, kw_only=True)
 class Panel:
-    """Everything that a page shows of one comparison."""
+    """The template context of one comparison."""
 
     id: str
     challenger: str
@@ -158,15 +158,15 @@ class Panel:
 
 
 def panel_of(comparison: Comparison, environment: str) -> Panel:
-    """Return the comparison in words and marks; ``environment`` is where the champion serves."""
-    ours = comparison.challenger
-    checks = checklist(ours.provenance, Reproducibility()) if ours.record else []
+    """Build the display data. ``environment`` is where the champion is deployed."""
+    challenger = comparison.challenger
+    checks = checklist(challenger.provenance, Reproducibility()) if challenger.record else []
     rows, scale = _metric_rows(comparison.metrics[:MOST_METRICS])
     changed = [line for line in comparison.parameters if line.change != "unchanged"]
     champion = comparison.champion
     return Panel(
-        id=str(ours.version.pk),
-        challenger=str(item_of(ours.version)),
+        id=str(challenger.version.pk),
+        challenger=str(item_of(challenger.version)),
         champion=str(item_of(champion.version)) if champion else "",
         champion_url=(
             reverse("releases:artifact-version", args=[champion.version.pk]) if champion else ""
@@ -179,7 +179,7 @@ def panel_of(comparison: Comparison, environment: str) -> Panel:
         slices=_charts(comparison.slices),
         fairness=[
             row
-            for report in ours.fairness
+            for report in challenger.fairness
             for spread in spreads_of(report.facts, Fairness())
             if (row := _fair_row(spread)) is not None
         ],
@@ -191,43 +191,40 @@ def panel_of(comparison: Comparison, environment: str) -> Panel:
         code=[_value_row(line) for line in comparison.code],
         checks=checks,
         checks_in_words=_checks_in_words(checks),
-        remarks=list(ours.record.remarks) if ours.record else [],
+        remarks=list(challenger.record.remarks) if challenger.record else [],
     )
 
 
 def _sentence(comparison: Comparison, environment: str) -> str:
-    serving, ours = comparison.serving, item_of(comparison.challenger.version)
+    serving, challenger = comparison.serving, item_of(comparison.challenger.version)
     if serving is None:
         return (
-            f"No version of {ours.artifact} serves in {environment} yet, so there is nothing to compare "
-            "with: this would be the first."
+            f"No version of {challenger.artifact} is deployed in {environment} yet, so there is "
+            "nothing to compare with."
         )
     since = f" since {serving.since:%Y-%m-%d}" if serving.since else ""
     if comparison.is_same:
-        return f"{ours} serves in {environment} itself{since}, by CR-{serving.number}."
+        return f"{challenger} is already deployed in {environment}{since} (CR-{serving.number})."
     return (
-        f"{item_of(serving.version)} serves in {environment}{since}, by release {serving.release} "
-        f"and CR-{serving.number}."
+        f"{item_of(serving.version)} has been deployed in {environment}{since} (release "
+        f"{serving.release}, CR-{serving.number})."
     )
 
 
 def _summary(lines: Iterable[MetricLine]) -> str:
     changes = [line.change for line in lines]
     counts = [(change, changes.count(change)) for change in Change]
-    said = [f"{count} {_WORDS[change]}" for change, count in counts if count]
-    return ", ".join(said)
-
-
-# ── metrics ─────────────────────────────────────────────────────────────────────────────────────
+    parts = [f"{count} {_WORDS[change]}" for change, count in counts if count]
+    return ", ".join(parts)
 
 
 def _metric_rows(lines: Sequence[MetricLine]) -> tuple[list[MetricRow], str]:
     gains = [abs(line.gain) for line in lines if line.gain is not None]
-    full = max([_SMALLEST_SCALE, *gains])
-    return [_metric_row(line, full) for line in lines], f"{plain(round(full * 100, 1))} %"
+    scale_max = max([_SMALLEST_SCALE, *gains])
+    return [_metric_row(line, scale_max) for line in lines], f"{plain(round(scale_max * 100, 1))} %"
 
 
-def _metric_row(line: MetricLine, full: Decimal) -> MetricRow:
+def _metric_row(line: MetricLine, scale_max: Decimal) -> MetricRow:
     return MetricRow(
         name=line.metric,
         champion=_number(line.champion),
@@ -238,34 +235,33 @@ def _metric_row(line: MetricLine, full: Decimal) -> MetricRow:
         tone=_TONES.get(line.change, "neutral"),
         direction=_direction(line.greater_is_better),
         notes=_notes(line),
-        bar=_bar(line, full),
+        bar=_bar(line, scale_max),
     )
 
 
-def _bar(line: MetricLine, full: Decimal) -> Bar | None:
+def _bar(line: MetricLine, scale_max: Decimal) -> Bar | None:
     if line.gain is None:
         return None
-    half = min(abs(line.gain) / full, Decimal(1)) * 50
+    half = min(abs(line.gain) / scale_max, Decimal(1)) * 50
     left = Decimal(50) if line.gain >= 0 else Decimal(50) - half
     return Bar(x=_percent(left), width=_percent(half), tone=_TONES.get(line.change, "neutral"))
 
 
 def _notes(line: MetricLine) -> list[str]:
     notes = []
-    sources = dict.fromkeys(each.source for each in (line.challenger, line.champion) if each)
+    sources = dict.fromkeys(
+        measure.source for measure in (line.challenger, line.champion) if measure
+    )
     notes.append(" and ".join(sources))
     if line.on_other_data:
-        notes.append("measured on other data than the champion")
+        notes.append("measured on a different dataset than the champion")
     return notes
 
 
-def _direction(greater_is_better: bool | None) -> str:  # noqa: FBT001 -- three words for three values
+def _direction(greater_is_better: bool | None) -> str:  # noqa: FBT001 -- a tri-state value
     if greater_is_better is None:
-        return "nobody says which direction is better"
-    return "greater is better" if greater_is_better else "smaller is better"
-
-
-# ── slices ──────────────────────────────────────────────────────────────────────────────────────
+        return "preferred direction unknown"
+    return "higher is better" if greater_is_better else "lower is better"
 
 
 def _charts(lines: Sequence[MetricLine]) -> list[SliceChart]:
@@ -274,17 +270,17 @@ def _charts(lines: Sequence[MetricLine]) -> list[SliceChart]:
         attribute = line.slice.partition("=")[0]
         groups.setdefault((attribute, line.metric), []).append(line)
     return [
-        _chart(f"{number}", attribute, metric, found[:MOST_GROUPS])
-        for number, ((attribute, metric), found) in enumerate(sorted(groups.items()), 1)
+        _chart(f"{number}", attribute, metric, group_lines[:MOST_GROUPS])
+        for number, ((attribute, metric), group_lines) in enumerate(sorted(groups.items()), 1)
     ]
 
 
 def _chart(key: str, attribute: str, metric: str, lines: Sequence[MetricLine]) -> SliceChart:
     values = [
-        each.value
+        measure.value
         for line in lines
-        for each in (line.challenger, line.champion)
-        if each is not None and each.value is not None
+        for measure in (line.challenger, line.champion)
+        if measure is not None and measure.value is not None
     ]
     low, high = min(values, default=Decimal(0)), max(values, default=Decimal(1))
     return SliceChart(
@@ -297,9 +293,12 @@ def _chart(key: str, attribute: str, metric: str, lines: Sequence[MetricLine]) -
 
 
 def _slice_row(line: MetricLine, low: Decimal, high: Decimal) -> SliceRow:
-    ours, theirs = _position(line.challenger, low, high), _position(line.champion, low, high)
-    both = ours is not None and theirs is not None
-    ends = sorted([ours or Decimal(0), theirs or Decimal(0)])
+    challenger_x, champion_x = (
+        _position(line.challenger, low, high),
+        _position(line.champion, low, high),
+    )
+    has_both = challenger_x is not None and champion_x is not None
+    ends = sorted([challenger_x or Decimal(0), champion_x or Decimal(0)])
     n = line.challenger.n if line.challenger else None
     return SliceRow(
         group=line.slice.partition("=")[2],
@@ -309,15 +308,15 @@ def _slice_row(line: MetricLine, low: Decimal, high: Decimal) -> SliceRow:
         difference=_signed(line.difference),
         word=_WORDS[line.change],
         tone=_TONES.get(line.change, "neutral"),
-        champion_x="" if theirs is None else _percent(theirs),
-        challenger_x="" if ours is None else _percent(ours),
-        left=_percent(ends[0]) if both else "",
-        width=_percent(ends[1] - ends[0]) if both else "",
+        champion_x="" if champion_x is None else _percent(champion_x),
+        challenger_x="" if challenger_x is None else _percent(challenger_x),
+        left=_percent(ends[0]) if has_both else "",
+        width=_percent(ends[1] - ends[0]) if has_both else "",
     )
 
 
 def _position(measure: Measure | None, low: Decimal, high: Decimal) -> Decimal | None:
-    """Return the place between 4 and 96 per cent: the marks have a size."""
+    """Return a position from 4% to 96%, which leaves room for the marker."""
     if measure is None or measure.value is None:
         return None
     span = high - low
@@ -326,7 +325,7 @@ def _position(measure: Measure | None, low: Decimal, high: Decimal) -> Decimal |
 
 
 def _fair_row(spread: Spread) -> FairRow | None:
-    """Return the four-fifths ratio of selection rates, whatever the policy asks."""
+    """Return the four-fifths ratio of selection rates, regardless of the policy's threshold."""
     if len(spread.groups) < 2 or spread.ratio is None:  # noqa: PLR2004 -- two are needed to compare
         return None
     ratio = spread.ratio
@@ -344,17 +343,14 @@ def _fair_row(spread: Spread) -> FairRow | None:
     )
 
 
-# ── values ──────────────────────────────────────────────────────────────────────────────────────
-
-
 def _value_row(line: ValueLine) -> DiffRow:
     return DiffRow(name=line.name, change=line.change, old=line.old, new=line.new)
 
 
 def _data_title(comparison: Comparison, environment: str) -> str:
     if comparison.serving is None or comparison.is_same:
-        return "Data it was made from"
-    return f"What data changed since {item_of(comparison.serving.version)}, which serves in {environment}"
+        return "Training data"
+    return f"Data changes since {item_of(comparison.serving.version)} (deployed in {environment})"
 
 
 def _data_row(line: DataLine) -> DiffRow:
@@ -370,40 +366,42 @@ def _data_row(line: DataLine) -> DiffRow:
     )
 
 
-def _digest(digest: str, said_by: str) -> str:
-    """Return enough of it to tell it from another; all of it is in the report and over REST."""
+def _digest(digest: str, source: str) -> str:
+    """Shorten a digest for display. The report and the API contain the full value."""
     if digest.startswith("delta:"):
         table, _, version = digest.removeprefix("delta:").rpartition("@")
         return f"version {version} of table {table[:8]}…"
     if digest.partition(":")[0] in _HASHES:
         name, _, value = digest.partition(":")
         return f"{name}:{value[:_DIGITS]}…"
-    return digest or ("no digest" if said_by else "")
+    return digest or ("no digest" if source else "")
 
 
-def _proves(digest: str, strength: str, said_by: str) -> str:
-    if not said_by:
+def _proves(digest: str, strength: str, source: str) -> str:
+    if not source:
         return ""
     proves = ALGORITHMS[algorithm_of(digest, strength=strength)].proves if digest else ""
-    return ", ".join(part for part in (proves, f"by the {said_by}") if part)
+    return ", ".join(part for part in (proves, f"reported by the {source}") if part)
 
 
-def _parameters_in_words(every: Sequence[ValueLine], changed: Sequence[ValueLine]) -> str:
-    if not every:
+def _parameters_in_words(parameters: Sequence[ValueLine], changed: Sequence[ValueLine]) -> str:
+    if not parameters:
         return "No parameters are recorded."
-    same = len(every) - len(changed)
-    return f"{len(changed)} of {len(every)} differ" + (f", {same} are the same" if same else "")
+    unchanged = len(parameters) - len(changed)
+    return f"{len(changed)} of {len(parameters)} changed" + (
+        f", {unchanged} unchanged" if unchanged else ""
+    )
 
 
 def _checks_in_words(checks: Sequence[Check]) -> str:
-    good = sum(each.outcome.lets_through for each in checks)
-    return f"{good} of {len(checks)} points hold"
+    passed = sum(check.outcome.lets_through for check in checks)
+    return f"{passed} of {len(checks)} checks passed"
 
 
 def _number(measure: Measure | None) -> str:
     if measure is None:
         return _NOTHING
-    return (measure.said or "no number") if measure.value is None else _plain(measure.value)
+    return (measure.said or "not a number") if measure.value is None else _plain(measure.value)
 
 
 def _plain(value: Decimal | None) -> str:
@@ -415,7 +413,7 @@ def _signed(value: Decimal | None) -> str:
         return ""
     text = plain(abs(value))
     # A minus sign as wide as the plus, so that columns line up.
-    return f"+{text}" if value > 0 else f"−{text}" if value < 0 else "0"  # noqa: RUF001 -- a minus
+    return f"+{text}" if value > 0 else f"−{text}" if value < 0 else "0"  # noqa: RUF001 -- minus sign
 
 
 def _percent(value: Decimal) -> str:

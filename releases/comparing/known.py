@@ -1,4 +1,4 @@
-"""What is known of artifact versions: how they were trained, and everything that measured them."""
+"""Load the training metadata and measurements of artifact versions."""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -24,71 +24,72 @@ _KINDS: Final = ("metrics", "fairness", *DATA_KINDS)
 
 @dataclass(frozen=True)
 class Known:
-    """One version. Reports that have run out, and those that say nothing, are left out."""
+    """The metadata and reports of one version. Expired and inconclusive reports are excluded."""
 
     version: ArtifactVersion
     record: ModelVersion | None = None
     metrics: Sequence[Evidence] = ()
     fairness: Sequence[Evidence] = ()
-    """The newest of every name, the newest first; so are those of metrics."""
+    """The latest report of each name, newest first. The same applies to ``metrics``."""
     data: Sequence[Evidence] = ()
-    """Reports about the data it was made from: a dvc.lock, a report about data sets."""
+    """Reports on the training data: dvc.lock files and dataset reports."""
     others: Mapping[str, Sequence[Evidence]] = field(default_factory=dict)
-    """Of kinds that gates compare by name, such as coverage."""
+    """Reports of other kinds that gates compare, such as coverage."""
 
     @cached_property
     def measures(self) -> Measures:
-        """What somebody measured: the metrics report is believed first, then fairness, then MLflow."""
+        """All measurements. Metrics reports take precedence, then fairness reports, then MLflow."""
         return Measures.of([*self._reported(), *self._by_slice(), *self._logged()])
 
     def measured_by(self, kind: str) -> Measures:
-        """Return the numbers in what the reports of a kind say together."""
+        """Return the numeric facts of the combined reports of a kind."""
         rows = self.others.get(kind, ())
         source = kind_named(kind).report
         return Measures.of(
-            Measure(name, "", number_of(value), source, report=said.name)
-            for said in (together(rows) if rows else ())
-            for name, value in _numbers(said.facts)
+            Measure(name, "", number_of(value), source, report=report.name)
+            for report in (together(rows) if rows else ())
+            for name, value in _numbers(report.facts)
         )
 
     @property
     def reports(self) -> list[Evidence]:
-        """The reports that count."""
+        """The metrics and fairness reports."""
         return [*self.metrics, *self.fairness]
 
     @property
     def inputs(self) -> list[str]:
-        """Digests of everything that was read: part of what people sign."""
-        read = [f"sha256:{each.sha256}" for each in self.reports]
-        return [*read, self.record.snapshot_digest] if self.record else read
+        """The digests of all measurement sources, which are part of the approval statement."""
+        digests = [f"sha256:{report.sha256}" for report in self.reports]
+        return [*digests, self.record.snapshot_digest] if self.record else digests
 
     @property
     def origins(self) -> list[str]:
-        """Digests of what the provenance was read from: what people sign of a checklist."""
-        return [*self.inputs, *(f"sha256:{each.sha256}" for each in self.data)]
+        """The digests of all provenance sources, which are part of the approval statement."""
+        return [*self.inputs, *(f"sha256:{report.sha256}" for report in self.data)]
 
     @cached_property
     def datasets(self) -> list[Dataset]:
-        """The data it was made from, as far as anybody says."""
+        """The reported training datasets."""
         return datasets_of(self.record, self.data)
 
     @property
     def provenance(self) -> Provenance:
-        """How it came to be, as far as anybody says."""
+        """The reported origin of the version: commit, parameters, datasets and image."""
         record = self.record
         if record is None:
             is_image = self.version.artifact.kind == ArtifactKind.IMAGE
             image = f"{self.version.uri}@{self.version.digest}" if is_image else ""
             return Provenance(has_record=False, commit=self.version.commit, image=image)
         tags: Mapping[str, str] = record.run_tags
-        files = [each["path"] for each in record.files]
+        files = [file["path"] for file in record.files]
         return Provenance(
             has_record=True,
             commit=record.git_commit,
             is_dirty=record.git_dirty,
             parameters=len(record.parameters),
             datasets=[
-                {"name": each.name, "strength": each.best.strength} for each in self.datasets
+                {"name": dataset.name, "strength": dataset.best.strength}
+                for dataset in self.datasets
             ],
             files=files if record.digest_basis == DigestBasis.FILES else None,
             image=next((tags[name] for name in IMAGE_TAGS if tags.get(name)), ""),
@@ -97,55 +98,57 @@ class Known:
     def _reported(self) -> Iterator[Measure]:
         for report in self.metrics:
             dataset = report.facts.get("dataset", "")
-            said = dataset if isinstance(dataset, str) else ""
+            dataset_name = dataset if isinstance(dataset, str) else ""
             for name, value in _numbers(report.facts):
-                yield Measure(name, "", number_of(value), METRICS, dataset=said, report=report.name)
+                yield Measure(
+                    name, "", number_of(value), METRICS, dataset=dataset_name, report=report.name
+                )
 
     def _by_slice(self) -> Iterator[Measure]:
         for report in self.fairness:
             facts: Mapping[str, Any] = report.facts
             dataset = facts["dataset"].get("digest") or facts["dataset"].get("name", "")
-            for each in facts["slices"]:
-                where = f"{each['attribute']}={each['value']}"
-                for name, value in each["metrics"].items():
+            for entry in facts["slices"]:
+                slice_name = f"{entry['attribute']}={entry['value']}"
+                for name, value in entry["metrics"].items():
                     yield Measure(
                         name,
-                        where,
+                        slice_name,
                         number_of(value),
                         FAIRNESS,
-                        n=each["n"],
+                        n=entry["n"],
                         dataset=dataset,
                         report=report.name,
                     )
 
     def _logged(self) -> Iterator[Measure]:
-        for each in self.record.metrics if self.record else ():
-            # MLflow has no slices; the name says it: auc__region=north.
-            name, _, where = str(each["key"]).partition("__")
-            is_slice = bool(name) and "=" in where
-            value = each["value"]
+        for metric in self.record.metrics if self.record else ():
+            # MLflow has no slices, so they are encoded in the name: auc__region=north.
+            name, _, slice_name = str(metric["key"]).partition("__")
+            is_slice = bool(name) and "=" in slice_name
+            value = metric["value"]
             yield Measure(
-                name if is_slice else str(each["key"]),
-                where if is_slice else "",
+                name if is_slice else str(metric["key"]),
+                slice_name if is_slice else "",
                 None if value is None else number_of(value),
-                f"{MLFLOW} {each['run'][:8]}" if each.get("run") else MLFLOW,
-                said=each.get("said", ""),
-                dataset=each.get("dataset_digest") or each.get("dataset", ""),
+                f"{MLFLOW} {metric['run'][:8]}" if metric.get("run") else MLFLOW,
+                said=metric.get("said", ""),
+                dataset=metric.get("dataset_digest") or metric.get("dataset", ""),
             )
 
 
 def known_of(
     versions: Sequence[ArtifactVersion], *, at: datetime | None, kinds: Collection[str] = ()
 ) -> dict[int, Known]:
-    """Return what is known of the versions, by id; two queries for any number. They need their artifacts.
+    """Return the data by version ID, in two queries. Expects the versions' artifacts to be loaded.
 
     Args:
-        kinds: further kinds of evidence to read.
-        at: when reports must not have run out; None: what a version was made from does not run out.
+        kinds: Additional evidence kinds to load.
+        at: Exclude reports that have expired by this time. If None, expiry is ignored.
     """
     ids = {version.pk for version in versions}
     records = ModelVersion.objects.filter(artifact_version__in=ids).select_related("model")
-    by_version = {each.artifact_version_id: each for each in records}
+    by_version = {record.artifact_version_id: record for record in records}
     rows = (
         Evidence.objects.counting()
         .with_labels()
@@ -167,12 +170,12 @@ def known_of(
 
 
 def _counts(row: Evidence, at: datetime | None) -> bool:
-    """The newest report of a name counts or none does: an older one does not come back when it runs out."""
+    """Return whether the report is usable. An expired report does not fall back to an older one."""
     return says_something(row) and (at is None or row.valid_until is None or row.valid_until > at)
 
 
 def says_something(row: Evidence) -> bool:
-    """Return whether a report got to an answer, good or bad."""
+    """Return whether the report passed or failed, as opposed to being an error or inconclusive."""
     return row.outcome not in {EvidenceOutcome.ERROR, EvidenceOutcome.INCONCLUSIVE}
 
 

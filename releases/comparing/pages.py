@@ -1,4 +1,4 @@
-"""The comparison on pages: against which environment, and the parts that a page draws."""
+"""Select the environment to compare against and build the comparison for a page."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -17,7 +17,7 @@ from releases.policy_document import Policy
 
 @dataclass(frozen=True, kw_only=True)
 class Choice:
-    """An environment whose champion one may choose."""
+    """An option in the environment selector. ``serves`` is the deployed version."""
 
     name: str
     is_current: bool
@@ -26,30 +26,30 @@ class Choice:
 
 @dataclass(frozen=True, kw_only=True)
 class Against:
-    """A comparison against one environment, and the other environments."""
+    """A comparison against one environment, with the other environments as choices."""
 
     environment: Environment
     comparison: Comparison
     panel: Panel
     choices: list[Choice]
     url: str
-    """The page on which one chooses."""
+    """The page with the environment selector."""
 
 
-def compared_in(version: ArtifactVersion, asked: str = "") -> Against | None:
-    """Return the comparison with what serves in an environment; None in a project without one.
+def compared_in(version: ArtifactVersion, environment_name: str = "") -> Against | None:
+    """Compare a version with an environment's champion. None if the project has no environments.
 
     Args:
-        version: with artifact and project.
-        asked: the environment's name; else the last of the path where another version serves, else the
-            last of the path.
+        version: With its artifact and project loaded.
+        environment_name: Defaults to the last environment that runs another version, or else the
+            last one.
     """
-    path = list(version.artifact.project.environments.in_use().order_by("position"))
-    if not path:
+    environments = list(version.artifact.project.environments.in_use().order_by("position"))
+    if not environments:
         return None
-    found = champions_in([each.pk for each in path], [version.artifact_id])
-    champions = {environment: champion for (environment, _), champion in found.items()}
-    environment = _chosen(path, champions, version, asked)
+    deployed = champions_in([candidate.pk for candidate in environments], [version.artifact_id])
+    champions = {environment: champion for (environment, _), champion in deployed.items()}
+    environment = _chosen(environments, champions, version, environment_name)
     comparison = comparison_of(
         version, champions.get(environment.pk), effective_policy(environment).policy
     )
@@ -60,11 +60,11 @@ def compared_in(version: ArtifactVersion, asked: str = "") -> Against | None:
         url=reverse("releases:artifact-version", args=[version.pk]),
         choices=[
             Choice(
-                name=each.name,
-                is_current=each.pk == environment.pk,
-                serves=champions[each.pk].version.version if each.pk in champions else "",
+                name=candidate.name,
+                is_current=candidate.pk == environment.pk,
+                serves=champions[candidate.pk].version.version if candidate.pk in champions else "",
             )
-            for each in path
+            for candidate in environments
         ],
     )
 
@@ -72,30 +72,32 @@ def compared_in(version: ArtifactVersion, asked: str = "") -> Against | None:
 def comparison_of(
     version: ArtifactVersion, serving: Champion | None, policy: Policy | None
 ) -> Comparison:
-    """Return the comparison with that champion; two queries. ``version`` needs its artifact."""
+    """Compare a version with a champion, in two queries. Expects the artifact to be loaded."""
     versions = [version, serving.version] if serving else [version]
-    known = known_of(versions, at=timezone.now())
-    theirs = known[serving.version.pk] if serving else None
-    return compare(known[version.pk], theirs, serving, policy)
+    version_data = known_of(versions, at=timezone.now())
+    champion_data = version_data[serving.version.pk] if serving else None
+    return compare(version_data[version.pk], champion_data, serving, policy)
 
 
 def is_compared(version: ArtifactVersion) -> bool:
-    """Whether a comparison makes sense: other artifacts have no metrics of their own."""
+    """Return whether the version is a model. Other artifacts have no metrics to compare."""
     return version.artifact.kind == ArtifactKind.MODEL
 
 
 def _chosen(
-    path: Sequence[Environment],
+    environments: Sequence[Environment],
     champions: dict[int, Champion],
     version: ArtifactVersion,
-    asked: str,
+    environment_name: str,
 ) -> Environment:
-    named = next((each for each in path if asked in each.names), None)
-    if named is not None:
-        return named
+    requested = next(
+        (candidate for candidate in environments if environment_name in candidate.names), None
+    )
+    if requested is not None:
+        return requested
     others = [
-        each
-        for each in path
-        if each.pk in champions and champions[each.pk].version.digest != version.digest
+        candidate
+        for candidate in environments
+        if candidate.pk in champions and champions[candidate.pk].version.digest != version.digest
     ]
-    return others[-1] if others else path[-1]
+    return others[-1] if others else environments[-1]

@@ -1,4 +1,4 @@
-"""The comparison on the page of a model version (settings.MODEL_VERSION_SECTIONS)."""
+"""The comparison section of a model version's page (settings.MODEL_VERSION_SECTIONS)."""
 
 from catalog.models import User
 from models_registry.models import ModelVersion
@@ -7,11 +7,13 @@ from releases.comparing.pages import compared_in
 
 
 def comparison_section(version: ModelVersion, _caller: User) -> Section | None:
-    """Return the comparison with what serves; None before the version's digest is known."""
+    """Return the comparison with the deployed version, or None until the version's digest is known."""
     artifact_version = version.artifact_version
     if artifact_version is None:
         return None
     artifact_version.artifact = version.model.artifact
     artifact_version.artifact.project = version.model.registry.project
-    against = compared_in(artifact_version)
-    return Section("releases/comparison/section.html", {"against": against}) if against else None
+    comparison = compared_in(artifact_version)
+    return (
+        Section("releases/comparison/section.html", {"against": comparison}) if comparison else None
+    )

@@ -1,4 +1,4 @@
-"""What people type about bars."""
+"""Forms that add and remove quarantines."""
 
 from typing import Any
 
@@ -6,18 +6,16 @@ from django import forms
 
 
 class BarForm(forms.Form):
-    """Why something is barred, and where."""
-
     reason = forms.CharField(
         max_length=2000,
-        label="What is wrong with it",
+        label="Reason",
         widget=forms.Textarea(attrs={"rows": 3}),
-        help_text="Everybody whose change it stops reads this.",
+        help_text="Shown on every change request that the quarantine blocks.",
     )
     everywhere = forms.BooleanField(
         required=False,
-        label="In every project",
-        help_text="The same content is barred wherever it is, and the reason is shown there too.",
+        label="Apply to all projects",
+        help_text="Quarantines the same content in every project and shows the reason there too.",
     )
 
     def __init__(self, data: Any = None, *, may_bar_everywhere: bool) -> None:
@@ -27,11 +25,9 @@ class BarForm(forms.Form):
 
 
 class LiftForm(forms.Form):
-    """Why a bar is lifted."""
-
     reason = forms.CharField(
         max_length=2000,
-        label="Why it may be used again",
+        label="Reason",
         widget=forms.Textarea(attrs={"rows": 3}),
-        help_text="Whoever signed before signs again, and is told that it was barred.",
+        help_text="Approvers must approve again and will see that the content was quarantined.",
     )

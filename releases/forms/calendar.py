@@ -1,4 +1,4 @@
-"""What people type about freezes, change windows and locks."""
+"""Forms for freezes, change windows and locks."""
 
 from collections.abc import Iterable, Mapping
 from datetime import date, datetime, time, timedelta
@@ -19,32 +19,32 @@ _AS_THEY_ARE: Final = (
     "name", "reason", "starts_at", "ends_at", "tiers", "allows", "under_way", "time_zone",
 )  # fmt: skip
 REPEATS: Final = (
-    ("", "Once"),
+    ("", "Never"),
     ("FREQ=DAILY", "Every day"),
     ("FREQ=WEEKLY;BYDAY=MO,TU,WE,TH,FR", "Monday to Friday"),
     ("FREQ=WEEKLY", "Every week"),
     ("FREQ=MONTHLY", "Every month, on the same date"),
-    (RULE, "By another rule"),
+    (RULE, "Custom rule"),
 )
 
 
 class CalendarFilter(forms.Form):
-    """Which part of the calendar."""
+    """Filter the calendar by project, team or tier."""
 
     project = forms.ChoiceField(required=False)
     team = forms.TypedChoiceField(required=False, coerce=int, empty_value=None)
-    tier = forms.ChoiceField(required=False, choices=[("", "Any tier"), *Tier.choices])
+    tier = forms.ChoiceField(required=False, choices=[("", "All tiers"), *Tier.choices])
     view = forms.CharField(required=False, widget=forms.HiddenInput)
     on = forms.CharField(required=False, widget=forms.HiddenInput)
 
     def __init__(self, data: Any, *, projects: Iterable[Project], teams: Mapping[int, str]) -> None:
         super().__init__(data, auto_id="filter_%s")
-        _offer(self, "project", [("", "Every project"), *((p.slug, p.name) for p in projects)])
-        _offer(self, "team", [("", "Any team"), *sorted(teams.items(), key=lambda team: team[1])])
+        _offer(self, "project", [("", "All projects"), *((p.slug, p.name) for p in projects)])
+        _offer(self, "team", [("", "All teams"), *sorted(teams.items(), key=lambda team: team[1])])
 
 
 class PeriodForm(forms.Form):
-    """A freeze or a change window."""
+    """Create or edit a freeze or change window."""
 
     def __init__(
         self,
@@ -59,87 +59,90 @@ class PeriodForm(forms.Form):
         self.fields |= fields_of(Period, ("name", "reason"))
         is_freeze = kind == PeriodKind.FREEZE
         self.fields["starts_at"] = MomentField(
-            label="From", required=False, help_text="Leave it empty to begin at once."
+            label="Start", required=False, help_text="Leave empty to start immediately."
         )
         self.fields["ends_at"] = MomentField(
-            label="Until",
+            label="End",
             required=not is_freeze,
-            help_text="Leave it empty to hold until somebody lifts it." if is_freeze else "",
+            help_text="Leave empty to keep the freeze until it is removed." if is_freeze else "",
         )
         self.fields |= _scope(projects, everywhere=everywhere)
         if is_freeze:
             self.fields["allows"] = _exemptions()
             self.fields["under_way"] = forms.ChoiceField(
-                label="A change that has begun by then", choices=UnderWay.choices
+                label="Deployments in progress when the freeze starts", choices=UnderWay.choices
             )
         self.fields["repeats"] = forms.ChoiceField(choices=REPEATS, required=False)
         self.fields["recurrence"] = forms.CharField(
-            label="Another rule",
+            label="Custom rule",
             max_length=200,
             required=False,
-            help_text="An RRULE of RFC 5545, such as FREQ=MONTHLY;BYDAY=-1FR for the last Friday.",
+            help_text="An RFC 5545 RRULE, such as FREQ=MONTHLY;BYDAY=-1FR for the last Friday of each month.",
         )
         self.fields["time_zone"] = forms.ChoiceField(
             choices=[(name, name.replace("_", " ")) for name in names_to_choose()],
-            help_text="By whose clocks it repeats.",
+            help_text="The time zone in which the schedule repeats.",
         )
-        again = [value for value, _ in REPEATS if value]
+        recurring_values = [value for value, _ in REPEATS if value]
         belongs_to(self.fields["recurrence"], "repeats", [RULE], is_needed=True)
-        belongs_to(self.fields["time_zone"], "repeats", again)
+        belongs_to(self.fields["time_zone"], "repeats", recurring_values)
 
     def clean(self) -> dict[str, Any]:
-        """Return what the action takes."""
+        """Merge ``repeats`` into ``recurrence``, which is what the action accepts."""
         fields = dict(super().clean() or {})
         repeats = fields.pop("repeats", "")
-        if repeats != RULE:  # the page shows no other rule then
+        if repeats != RULE:  # the custom rule field is hidden in this case
             fields["recurrence"] = repeats
         elif not fields.get("recurrence") and "recurrence" not in self.errors:
-            self.add_error("recurrence", "Give the rule by which it repeats.")
+            self.add_error("recurrence", "Enter a recurrence rule.")
         return fields
 
 
 def first_values(period: Period | None = None, *, on: date | None = None) -> dict[str, Any]:
-    """Return what the form begins with: what is there, or a day: that one, or from now on."""
+    """Return the form's initial values.
+
+    A new period lasts one day and starts on the date ``on``, or now.
+    """
     if period is None:
         starts = timezone.make_aware(datetime.combine(on, time())) if on else timezone.now()
         zone = timezone.get_current_timezone_name()
         return {"starts_at": starts, "ends_at": starts + timedelta(days=1), "time_zone": zone}
-    known = {value for value, _ in REPEATS}
-    there = {name: getattr(period, name) for name in _AS_THEY_ARE}
+    standard_rules = {value for value, _ in REPEATS}
+    values = {name: getattr(period, name) for name in _AS_THEY_ARE}
     rule = period.recurrence
-    repeats = rule if rule in known else RULE
-    other = rule if repeats == RULE else ""
-    return {**there, "projects": period.project_ids, "repeats": repeats, "recurrence": other}
+    repeats = rule if rule in standard_rules else RULE
+    custom_rule = rule if repeats == RULE else ""
+    return {**values, "projects": period.project_ids, "repeats": repeats, "recurrence": custom_rule}
 
 
 class LiftPeriodForm(forms.Form):
-    """Why it is not needed any more."""
+    """Remove a freeze or change window."""
 
     reason = forms.CharField(
         max_length=2000,
-        label="Why it is not needed any more",
+        label="Reason",
         widget=forms.Textarea(attrs={"rows": 3}),
     )
     together = forms.BooleanField(required=False)
 
     def __init__(self, data: Any = None, *, others: int) -> None:
-        """Ask about the others that came from the same calendar, if there are any."""
+        """Offer to remove the other freezes from the same import, if there are any."""
         super().__init__(data)
         if others:
-            which = f"the {others} others" if others > 1 else "the other one"
-            self.fields["together"].label = f"Also {which} that came from the same calendar"
+            description = f"the {others} other freezes" if others > 1 else "the other freeze"
+            self.fields["together"].label = f"Also remove {description} from the same import"
         else:
             del self.fields["together"]
 
 
 class OverrideForm(forms.Form):
-    """Why one change cannot wait."""
+    """Override the current restrictions for one change request."""
 
     reason = forms.CharField(
         max_length=2000,
-        label="Why it cannot wait",
+        label="Reason",
         widget=forms.Textarea(attrs={"rows": 3}),
-        help_text="Everybody who signed reads this.",
+        help_text="Explain why the change cannot wait. Shown to all approvers.",
     )
     reviewed = forms.JSONField(required=False, widget=forms.HiddenInput)
 
@@ -150,7 +153,7 @@ class OverrideForm(forms.Form):
 
 
 class LockForm(forms.Form):
-    """Why an environment is held, and until when."""
+    """Lock an environment."""
 
     def __init__(self, *args: Any, **options: Any) -> None:
         super().__init__(*args, **options)
@@ -164,12 +167,14 @@ def _offer(form: forms.Form, name: str, choices: list[tuple[Any, str]]) -> None:
 
 
 class ImportForm(forms.Form):
-    """Freezes from another calendar."""
+    """Import freezes from an iCalendar file."""
 
     file = forms.FileField(
-        label="The calendar",
-        help_text="An iCalendar file (.ics). Each event in it becomes a freeze. Importing it again for the "
-        "same projects and tiers updates them.",
+        label="Calendar file",
+        help_text=(
+            "An iCalendar file (.ics). Each event becomes a freeze. Importing the file again for "
+            "the same projects and tiers updates the freezes."
+        ),
     )
 
     def __init__(
@@ -196,12 +201,12 @@ def _scope(projects: Iterable[Project], *, everywhere: bool) -> dict[str, forms.
             queryset=Project.objects.filter(pk__in=[project.pk for project in projects]),
             required=not everywhere,
             widget=forms.CheckboxSelectMultiple,
-            help_text="None means every project." if everywhere else "",
+            help_text="Select none to include all projects." if everywhere else "",
         ),
         "tiers": forms.MultipleChoiceField(
             choices=Tier.choices,
             required=False,
             widget=forms.CheckboxSelectMultiple,
-            help_text="None means every environment.",
+            help_text="Select none to include all environments.",
         ),
     }

@@ -1,4 +1,4 @@
-"""Forms of model cards, made from the table of their fields."""
+"""Model card forms, generated from the card field definitions."""
 
 from collections.abc import Mapping
 from datetime import date, datetime, timedelta
@@ -23,22 +23,22 @@ _WHO: Final = ("owner", "risk_tier", "note")
 
 
 class CardForm(forms.Form):
-    """A whole card. Points stand one a line, rows have boxes."""
+    """Edit a model card. List fields take one item per line; table fields have one input per cell."""
 
     owner = AccountField(
         required=False,
-        help_text="The person who answers for the card, and is told when it is overdue.",
+        help_text="The user who is responsible for the card and is notified when its review is overdue.",
     )
     risk_tier = forms.ChoiceField(
         required=False,
-        choices=[("", "Not decided"), *RiskTier.choices],
-        help_text="How much harm a wrong answer can do. It decides how often the card is reviewed.",
+        choices=[("", "Not specified"), *RiskTier.choices],
+        help_text="How much harm a wrong prediction can cause. Determines how often the card is reviewed.",
     )
     note = forms.CharField(
         required=False,
         max_length=LONGEST_NOTE,
-        label="Why",
-        help_text="What changed, for the history.",
+        label="Revision note",
+        help_text="Describe your changes. Shown in the revision history.",
     )
     expected = forms.IntegerField(widget=forms.HiddenInput, min_value=0)
 
@@ -46,23 +46,23 @@ class CardForm(forms.Form):
         super().__init__(data, **options)
         for field in FIELDS:
             self.fields[field.name] = _form_field(field)
-        people = holders_of(Permission.VIEW_PROJECT, project).filter(
+        users = holders_of(Permission.VIEW_PROJECT, project).filter(
             kind=UserKind.PERSON, is_active=True
         )
-        offer(self.fields["owner"], people.order_by("full_name"))
+        offer(self.fields["owner"], users.order_by("full_name"))
 
     @property
     def groups(self) -> list[tuple[str, list[tuple[forms.BoundField, RowsShown | None]]]]:
-        """The visible fields under their headings; with their rows, where they have rows."""
-        headed = [*GROUPS, ("Who answers for it", _WHO)]
+        """The visible fields grouped by heading, each paired with its rows if it is a table field."""
+        groups = [*GROUPS, ("Ownership", _WHO)]
         new = str(self.initial.get(ADD, ""))
         return [
             (title, [(self[name], shown(self[name], new=new)) for name in names])
-            for title, names in headed
+            for title, names in groups
         ]
 
     def clean(self) -> dict[str, Any]:
-        """Read the lines, and say what is wrong with which."""
+        """Parse and validate the content fields."""
         for field in FIELDS:
             if field.name not in self.cleaned_data:
                 continue
@@ -75,7 +75,7 @@ class CardForm(forms.Form):
 
 
 def typed_content(content: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a card's content as it stands in the form, with a blank row below those that are there."""
+    """Convert card content to form values, adding a blank row to each table."""
     values = {field.name: typed(field, content.get(field.name)) for field in FIELDS}
     return {
         name: [*value, {}][:MOST_ROWS] if isinstance(value, list) else value
@@ -84,45 +84,44 @@ def typed_content(content: Mapping[str, Any]) -> dict[str, Any]:
 
 
 class ImportCardForm(forms.Form):
-    """A document of another tool."""
+    """Import a model card from another tool."""
 
     file = forms.FileField(
-        label="The document",
+        label="Model card file",
         max_length=255,
-        help_text="Hugging Face's README.md, the JSON of Google's Model Card Toolkit, or CycloneDX JSON "
-        "1.5 to 1.7.",
+        help_text="A Hugging Face README.md, Google Model Card Toolkit JSON, or CycloneDX 1.5 to 1.7 JSON.",
     )
     replace = forms.BooleanField(
         required=False,
-        label="Replace what the card says already",
-        help_text="Otherwise fields that have something stay as they are, and you are told which.",
+        label="Overwrite existing values",
+        help_text="If unchecked, fields that already have a value are kept and listed after the import.",
     )
 
 
 class ReviewCardForm(forms.Form):
-    """Confirm a card that somebody else wrote, or say what to change in it."""
+    """Approve a revision that another user wrote, or request changes."""
 
     revision = forms.IntegerField(widget=forms.HiddenInput, min_value=1)
     next_review_at = DayField(
         required=False,
-        label="Next review on",
-        help_text="Leave it empty for the interval of its risk tier.",
+        label="Next review date",
+        help_text="Leave empty to use the review interval of the risk tier.",
     )
     reason = forms.CharField(
         required=False,
         max_length=LONGEST_TEXT,
-        label="Why then",
+        label="Reason for a later date",
         widget=forms.Textarea(attrs={"rows": 2}),
-        help_text="Needed for a later date than the tier's.",
+        help_text="Required if the date is later than the risk tier's review interval.",
     )
     comment = forms.CharField(
         required=False,
         max_length=LONGEST_TEXT,
         widget=forms.Textarea(attrs={"rows": 2}),
-        help_text="Needed to send it back: what is to be changed.",
+        help_text="Required when you request changes.",
     )
     send_back = forms.BooleanField(required=False, widget=forms.HiddenInput)
-    """Sent by the button of that name."""
+    """Set by the "Request changes" button."""
 
     def clean_next_review_at(self) -> datetime | None:
         """Return the last minute of the chosen day."""
@@ -134,7 +133,7 @@ NO_CARD: Final = "none"
 
 
 class CardsFilter(forms.Form):
-    """Which cards."""
+    """Filter the list of model cards."""
 
     state = forms.ChoiceField(
         required=False,
@@ -142,13 +141,13 @@ class CardsFilter(forms.Form):
             ("", "Any"),
             ("overdue", "Review overdue"),
             ("unreviewed", "Not reviewed"),
-            ("sent-back", "Sent back"),
+            ("sent-back", "Changes requested"),
             ("incomplete", "Incomplete"),
             (NO_CARD, "No card yet"),
         ],
     )
     who = forms.ChoiceField(
-        required=False, label="Owner", choices=[("", "Anybody"), ("me", "You"), ("none", "Nobody")]
+        required=False, label="Owner", choices=[("", "Anyone"), ("me", "Me"), ("none", "No owner")]
     )
     project = forms.SlugField(required=False)
 
@@ -158,9 +157,9 @@ class CardsFilter(forms.Form):
 
 def _form_field(field: CardField) -> forms.Field:
     if field.shape == Shape.WORD:
-        words = [(word, word.replace("-", " ").capitalize()) for word in field.words]
+        choices = [(word, word.replace("-", " ").capitalize()) for word in field.words]
         return forms.ChoiceField(
-            choices=[("", "Not said"), *words],
+            choices=[("", "Not specified"), *choices],
             required=False,
             label=field.title,
             help_text=field.help,
@@ -175,6 +174,6 @@ def _form_field(field: CardField) -> forms.Field:
 
 
 def _help(field: CardField) -> str:
-    how = "One point a line." if field.shape == Shape.POINTS else ""
-    needed = "A complete card needs it." if field.is_needed else ""
-    return " ".join(filter(None, (field.help, needed, how)))
+    format_hint = "Enter one item per line." if field.shape == Shape.POINTS else ""
+    required_hint = "Required for a complete card." if field.is_needed else ""
+    return " ".join(filter(None, (field.help, required_hint, format_hint)))

@@ -1,4 +1,4 @@
-"""Forms of releases, change requests and evidence. What the actions check is left to them."""
+"""Forms for releases, change requests and evidence. The actions validate business rules."""
 
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
@@ -19,22 +19,20 @@ LONGEST_NOTES: Final = 20000
 
 
 class NewReleaseForm(forms.Form):
-    """What goes into a release."""
-
     version = forms.CharField(
-        max_length=128, help_text="A name for people, such as 2026.3. It is taken once."
+        max_length=128, help_text="A unique name for the release, such as 2026.3."
     )
     artifact_versions = forms.TypedMultipleChoiceField(
         coerce=int,
         label="Artifact versions",
-        help_text="One version of each artifact that belongs to the release.",
+        help_text="Select one version of each artifact to include.",
         widget=forms.CheckboxSelectMultiple,
     )
     notes = forms.CharField(
         required=False,
         max_length=LONGEST_NOTES,
         widget=forms.Textarea(attrs={"rows": 4}),
-        help_text="What is new, for those who sign.",
+        help_text="Describe the changes for approvers.",
     )
 
     def __init__(
@@ -49,8 +47,6 @@ class NewReleaseForm(forms.Form):
 
 
 class NewRequestForm(forms.Form):
-    """Ask for a release to be put on an environment."""
-
     release = forms.TypedChoiceField(coerce=int)
     environment = forms.TypedChoiceField(coerce=int)
 
@@ -67,11 +63,13 @@ class NewRequestForm(forms.Form):
         belongs_to(self.fields["incident"], "kind", [ChangeKind.EMERGENCY])
         self.fields["next_window"] = forms.BooleanField(
             required=False,
-            label="Begin in the next change window",
-            help_text="Instead of a time of your own.",
+            label="Start in the next change window",
+            help_text="Use this instead of entering a start time.",
         )
-        self._offer("release", [(each.pk, each.version) for each in releases])
-        self._offer("environment", [(each.pk, each.name) for each in environments])
+        self._offer("release", [(release.pk, release.version) for release in releases])
+        self._offer(
+            "environment", [(environment.pk, environment.name) for environment in environments]
+        )
 
     def _offer(self, name: str, choices: list[tuple[int, str]]) -> None:
         field = self.fields[name]
@@ -80,41 +78,41 @@ class NewRequestForm(forms.Form):
 
 
 class FilesInput(forms.ClearableFileInput):
-    """The browser's own control for several files."""
+    """A file input that accepts multiple files."""
 
     allow_multiple_selected = True
 
 
 class FilesField(forms.FileField):
-    """One file or several."""
+    """A file field that accepts one or more files."""
 
     widget = FilesInput
 
     def clean(self, data: Any, initial: Any = None) -> Any:
-        """Return a list of the files, each checked."""
+        """Validate each file and return them as a list."""
         files = data if isinstance(data, list) else [data]
         return [super(FilesField, self).clean(file, initial) for file in files or [None]]
 
 
 class EvidenceForm(forms.Form):
-    """A report about an artifact version or a release."""
-
-    kind = forms.ChoiceField(label="What it is", required=False)
+    kind = forms.ChoiceField(label="Evidence kind", required=False)
     file = FilesField(
-        label="The report",
+        label="Report",
         max_length=255,
-        help_text="Several files, such as one for each test class, are one report.",
+        help_text="Multiple files, such as one per test class, are combined into one report.",
     )
     name = forms.CharField(
         required=False,
         max_length=LONGEST_NAME,
-        help_text="The check it is the result of. It replaces the earlier report of that name; without one, "
-        "what the report calls itself.",
+        help_text=(
+            "The name of the check. Replaces an earlier report with the same name. Defaults to "
+            "the name in the report."
+        ),
     )
     valid_until = MomentField(
         required=False,
         label="Valid until",
-        help_text="Leave it empty if it does not run out.",
+        help_text="Leave empty if the report does not expire.",
     )
 
     def __init__(self, *args: Any, **options: Any) -> None:
@@ -122,35 +120,38 @@ class EvidenceForm(forms.Form):
         field = self.fields["kind"]
         if isinstance(field, forms.ChoiceField):
             field.choices = [
-                ("", "Find out by itself"),
+                ("", "Detect automatically"),
                 *((kind.kind, kind.hint) for kind in every_kind()),
             ]
 
 
 class MixedReportsForm(forms.Form):
-    """Reports of any kind, such as everything that a pipeline left in a folder."""
+    """Upload reports of mixed kinds, such as a pipeline's output folder."""
 
     reports = FilesField(label="Files", allow_empty_file=True)
 
 
 class MissingAuthorsForm(forms.Form):
-    """Who else wrote a version."""
+    """Add commit authors to an artifact version."""
 
     authors = forms.CharField(
         required=False,
         max_length=LONGEST_NOTES,
         widget=forms.Textarea(attrs={"rows": 3}),
-        help_text="One a line: Dana Doe <dana@example.com>, an address, or a login at the source host.",
+        help_text=(
+            "One author per line: Dana Doe <dana@example.com>, an email address, or a Git "
+            "provider username."
+        ),
     )
     authors_since = forms.CharField(
         required=False,
         max_length=64,
         label="Complete since commit",
-        help_text="Fill it in if everybody is named now who wrote a commit after that one.",
+        help_text="Enter a commit if the list now includes the authors of all later commits.",
     )
 
     def clean_authors(self) -> list[dict[str, str]]:
-        """Return the authors as the action takes them."""
+        """Return the authors in the format that ``add_authors`` accepts."""
         lines = (line.strip() for line in self.cleaned_data["authors"].splitlines())
         return [{_part_of(line): line} for line in lines if line]
 
@@ -160,10 +161,10 @@ def _part_of(line: str) -> str:
 
 
 class RequestFilter(forms.Form):
-    """Which change requests of a project to list."""
+    """Filter a project's change requests."""
 
     state = forms.ChoiceField(
-        required=False, choices=[("", "Any state"), ("open", "Open"), *ChangeRequestState.choices]
+        required=False, choices=[("", "All states"), ("open", "Open"), *ChangeRequestState.choices]
     )
     environment = forms.ChoiceField(required=False)
 
@@ -172,18 +173,18 @@ class RequestFilter(forms.Form):
         field = self.fields["environment"]
         if isinstance(field, forms.ChoiceField):
             field.choices = [
-                ("", "Any environment"),
-                *((each.name, each.name) for each in environments),
+                ("", "All environments"),
+                *((environment.name, environment.name) for environment in environments),
             ]
 
 
 class ArtifactFilter(forms.Form):
-    """Which artifact versions of a project to list."""
+    """Filter a project's artifact versions."""
 
     q = forms.CharField(
         required=False,
         max_length=200,
-        label="Name begins with",
+        label="Name starts with",
         widget=forms.TextInput(attrs={"type": "search"}),
     )
 
@@ -192,63 +193,63 @@ class ArtifactFilter(forms.Form):
 
 
 class DecisionForm(forms.Form):
-    """One person's yes or no to the statement that they saw."""
+    """Approve or reject the approval statement that the page showed."""
 
     statement_digest = forms.CharField(max_length=71, widget=forms.HiddenInput)
     comment = forms.CharField(
         required=False,
         max_length=LONGEST_TEXT,
         widget=forms.Textarea(attrs={"rows": 3}),
-        help_text="A rejection needs one; an approval may have one.",
+        help_text="Required to reject, optional to approve.",
     )
 
 
 class RejectForm(DecisionForm):
-    """A no by somebody who cannot say yes."""
+    """Reject a change request. Shown to users who can reject but not approve."""
 
     comment = forms.CharField(
         max_length=LONGEST_TEXT,
         label="Reason",
         widget=forms.Textarea(attrs={"rows": 3}),
-        help_text="What would have to be different.",
+        help_text="Explain what needs to change.",
     )
 
 
 class WithdrawForm(forms.Form):
-    """Take a change request back."""
-
     comment = forms.CharField(
         required=False,
         max_length=LONGEST_TEXT,
-        label="Why",
+        label="Reason",
         widget=forms.Textarea(attrs={"rows": 2}),
     )
 
 
 class ReviewForm(forms.Form):
-    """What a look back at an emergency change found."""
+    """Record the post-implementation review of an emergency change."""
 
     outcome = forms.ChoiceField(choices=ReviewOutcome.choices)
     notes = forms.CharField(
         max_length=LONGEST_TEXT,
-        label="What you found",
+        label="Review notes",
         widget=forms.Textarea(attrs={"rows": 3}),
-        help_text="Was it an emergency, did it mend what it should, and what has to follow?",
+        help_text="Was the emergency justified? Did the change fix the problem? What follow-up is needed?",
     )
 
 
 class CommentForm(forms.Form):
-    """What somebody says, asks or wants to have changed."""
-
     text = forms.CharField(
         max_length=LONGEST_TEXT,
-        label="Say something",
+        label="Comment",
         widget=forms.Textarea(attrs={"rows": 3}),
-        help_text="It stands on the timeline and in the log. It signs nothing.",
+        help_text="Comments appear in the timeline and the audit log. They do not count as approvals.",
     )
-    kind = forms.ChoiceField(choices=CommentKind.choices, initial=CommentKind.COMMENT, label="As")
-    whom = forms.ChoiceField(required=False, label="Asked of", help_text="Whom a question is for.")
-    answers = forms.TypedChoiceField(coerce=int, required=False, empty_value=None, label="Answers")
+    kind = forms.ChoiceField(choices=CommentKind.choices, initial=CommentKind.COMMENT, label="Type")
+    whom = forms.ChoiceField(
+        required=False, label="Ask", help_text="The user or role that should answer the question."
+    )
+    answers = forms.TypedChoiceField(
+        coerce=int, required=False, empty_value=None, label="In reply to"
+    )
 
     def __init__(
         self,
@@ -266,7 +267,7 @@ class CommentForm(forms.Form):
             field = self.fields[name]
             if isinstance(field, forms.ChoiceField):
                 field.choices = [
-                    ("", "nobody in particular" if name == "whom" else "nothing"),
+                    ("", "No one in particular" if name == "whom" else "None"),
                     *choices,
                 ]
             if name == "answers" and not choices:
@@ -274,7 +275,7 @@ class CommentForm(forms.Form):
 
 
 class CheckForm(forms.Form):
-    """What a link or the form of a new request asks about."""
+    """Parameters of a dry run, from a link or the new change request form."""
 
     release = forms.IntegerField(min_value=1)
     environment = forms.IntegerField(min_value=1)

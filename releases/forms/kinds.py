@@ -1,4 +1,4 @@
-"""What people type to make a kind of evidence."""
+"""The form that defines a custom evidence kind."""
 
 import json
 from io import BytesIO
@@ -15,7 +15,7 @@ STARTING_DEFINITION: Final = {
     "schema": "gatehouse.kind/v1",
     "name": "penetration_test",
     "title": "Penetration test",
-    "help": "The report of the testers' tool, as JSON.",
+    "help": "The penetration testing tool's JSON report.",
     "recognise": ["/engagement/id", "/findings"],
     "facts": {
         "tester": {"at": "/engagement/company", "type": "text"},
@@ -37,24 +37,24 @@ STARTING_EXAMPLE: Final = {
 
 
 class KindForm(forms.Form):
-    """A definition, and a report with which it is tried."""
+    """A kind definition and an example report to test it with."""
 
     definition = forms.CharField(
         strip=False,
         max_length=_LONGEST,
         widget=forms.Textarea(attrs={"rows": 24, **_EDITOR}),
-        help_text="Where each fact stands in the report, and what it looks like when nothing was measured.",
+        help_text="Defines where each fact is found in the report and when a report is inconclusive.",
     )
     example = forms.CharField(
         strip=False,
         max_length=_LONGEST,
-        label="A report",
+        label="Example report",
         widget=forms.Textarea(attrs={"rows": 10, **_EDITOR}),
-        help_text="JSON or XML. It stays with the kind.",
+        help_text="JSON or XML. Saved with the evidence kind.",
     )
 
     def clean_definition(self) -> Any:
-        """Return the definition; what is no JSON is said with line and column."""
+        """Parse the definition. JSON errors include the line and column."""
         raw = self.cleaned_data["definition"].encode(errors="replace")
         try:
             return read_json(BytesIO(raw), limit=4 * _LONGEST)
@@ -65,5 +65,5 @@ class KindForm(forms.Form):
 
 
 def written(document: Any) -> str:
-    """Return JSON as people edit it."""
+    """Format JSON for editing."""
     return json.dumps(document, indent=2, ensure_ascii=False)

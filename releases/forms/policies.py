@@ -1,4 +1,4 @@
-"""What people type about policies."""
+"""Forms for creating, editing and activating policies."""
 
 import io
 import json
@@ -24,32 +24,37 @@ from releases.policy_document.in_words import laid_out
 from releases.policy_presets import known_presets
 
 LONGEST_DOCUMENT: Final = 200_000
-"""Characters: more than fifty gates with long texts take."""
+"""In characters. Enough for more than 50 gates with long descriptions."""
 
 MOST_SIGNERS: Final = 20
 STARTING_DOCUMENT: Final = Path(__file__).parent.parent / "starting_policy.json"
 
 
 def pretty(document: Any) -> str:
-    """Return the document as people edit it."""
+    """Format a policy document as JSON for editing."""
     return json.dumps(laid_out(document), indent=2, ensure_ascii=False)
 
 
 class NewPolicyForm(forms.Form):
-    """A new policy, without a version yet."""
+    """Create a policy without a version."""
 
     name = forms.CharField(
-        label="Name", max_length=63, help_text="Lower-case letters, digits and hyphens. It stays."
+        label="Name",
+        max_length=63,
+        help_text="Lowercase letters, digits and hyphens. Cannot be changed later.",
     )
     title = forms.CharField(label="Title", max_length=100)
     begins_with = forms.ChoiceField(
-        label="Begin with",
+        label="Template",
         required=False,
         choices=lambda: [
-            ("", "An example with tests and two functions"),
+            ("", "Example with tests and two approver groups"),
             *((name, each["title"]) for name, each in known_presets().items()),
         ],
-        help_text="Its first version; you change it before it is published. None of them is legal advice.",
+        help_text=(
+            "The starting point for the first version, which you can edit before publishing. "
+            "Templates are not legal advice."
+        ),
     )
 
 
@@ -66,7 +71,7 @@ class DocumentForm(forms.Form):
     )
 
     def clean(self) -> None:
-        """Take into the document what was changed in the form beside it."""
+        """Merge the changes from the time limits form into the document."""
         document = self.cleaned_data.get("document")
         if isinstance(document, dict):
             try:
@@ -75,7 +80,7 @@ class DocumentForm(forms.Form):
                 raise forms.ValidationError(error.sentence) from None
 
     def clean_document(self) -> Any:
-        """Return the document; what is no JSON is said with line and column."""
+        """Parse the document. JSON errors include the line and column."""
         raw = self.cleaned_data["document"].encode(errors="replace")
         try:
             return read_json(io.BytesIO(raw), limit=4 * LONGEST_DOCUMENT)
@@ -85,21 +90,23 @@ class DocumentForm(forms.Form):
             ) from None
 
 
-def with_preset(document: Any, asked: str, written: Mapping[str, str]) -> tuple[Any, str]:
-    """Return the document with one more gate, and what that gate wants.
+def with_preset(document: Any, preset_key: str, data: Mapping[str, str]) -> tuple[Any, str]:
+    """Add a gate from a preset and return the new document and the gate's title.
 
     Args:
-        asked: kind and name of the preset, as its button sends them.
-        written: what was filled in, by the names of the fields.
+        preset_key: ``<kind>:<preset name>``, as sent by the preset's button.
+        data: The submitted form values.
 
     Raises:
-        InvalidInput: there is no such preset, or a number is none.
+        InvalidInput: The preset does not exist or a number is invalid.
     """
-    kind, _, name = asked.partition(":")
-    preset = next((each for each in presets_of(kind) if each.name == name), None)
+    kind, _, name = preset_key.partition(":")
+    preset = next((candidate for candidate in presets_of(kind) if candidate.name == name), None)
     if preset is None or not isinstance(document, dict):
-        raise InvalidInput("There is no such gate to pick, or the document is no JSON object.")
-    values = {place: written.get(f"{asked}:{place}", "") for place in preset.asks}
+        raise InvalidInput(
+            "Cannot add the gate. Select an existing preset and make sure that the document is a JSON object."
+        )
+    values = {parameter: data.get(f"{preset_key}:{parameter}", "") for parameter in preset.asks}
     try:
         gate = preset.gate(kind, values)
     except ValueError as error:
@@ -110,7 +117,7 @@ def with_preset(document: Any, asked: str, written: Mapping[str, str]) -> tuple[
 
 
 def signing_roles() -> list[Role]:
-    """Return the roles whose holders may sign."""
+    """Return the roles that can approve changes."""
     return [
         role
         for role in Role.objects.all()
@@ -118,56 +125,62 @@ def signing_roles() -> list[Role]:
     ]
 
 
-def with_signers(document: Any, written: Mapping[str, str]) -> tuple[Any, str]:
-    """Return the document with one more function that signs, and what that is.
+def with_signers(document: Any, data: Mapping[str, str]) -> tuple[Any, str]:
+    """Add an approval rule and return the new document and a description of the rule.
 
-    Args:
-        document: as it is written now.
-        written: ``signer``, a role; ``signers``, how many people; ``signed``, one of ``SIGNED``.
+    ``data`` contains ``signer`` (a role slug), ``signers`` (the number of approvals) and ``signed``
+    (a key of ``APPROVAL_SCOPES``).
 
     Raises:
-        InvalidInput: one of them is none, or the document is no object.
+        InvalidInput: A value is invalid or the document is not an object.
     """
-    role = next((each for each in signing_roles() if each.slug == written.get("signer")), None)
-    number, signed = written.get("signers", ""), written.get("signed", "")
+    role = next(
+        (candidate for candidate in signing_roles() if candidate.slug == data.get("signer")), None
+    )
+    number, scope = data.get("signers", ""), data.get("signed", "")
     is_number = number.isascii() and number.isdecimal() and 1 <= int(number[:3]) <= MOST_SIGNERS
-    if role is None or signed not in SIGNED or not is_number or not isinstance(document, dict):
+    if role is None or scope not in SIGNED or not is_number or not isinstance(document, dict):
         raise InvalidInput(
-            f"Choose a role, 1 to {MOST_SIGNERS} people and what they sign; the document is a JSON object."
+            f"Cannot add the approval rule. Select a role, 1 to {MOST_SIGNERS} approvals and the "
+            "changes it applies to, and make sure that the document is a JSON object."
         )
-    inner = document if signed == "approvals" else document.get(signed)
-    inner = inner if isinstance(inner, dict) else {}
-    rules = _listed(inner, "approvals")
+    section = document if scope == "approvals" else document.get(scope)
+    section = section if isinstance(section, dict) else {}
+    rules = _listed(section, "approvals")
     rule = {
         "name": _free(role.slug, rules),
         "title": role.title,
         "roles": [role.slug],
         "required": int(number),
     }
-    changed = {**inner, "approvals": [*rules, rule]}
-    whole = changed if signed == "approvals" else {**document, signed: changed}
-    return whole, f"{role.title} signs {SIGNED[signed]}"
+    changed = {**section, "approvals": [*rules, rule]}
+    updated = changed if scope == "approvals" else {**document, scope: changed}
+    return updated, f"{role.title} approves {SIGNED[scope]}"
 
 
 def _listed(document: Mapping[str, Any], name: str) -> list[Any]:
-    found = document.get(name)
-    return found if isinstance(found, list) else []
+    value = document.get(name)
+    return value if isinstance(value, list) else []
 
 
 def _free(name: str, others: Sequence[Any]) -> str:
-    """Return the name, with a number if another one has it."""
-    taken = {each.get("name") for each in others if isinstance(each, dict)}
+    """Return the name, with a numeric suffix if it is already taken."""
+    taken = {item.get("name") for item in others if isinstance(item, dict)}
     numbered = (f"{name}-{number}" for number in count(2))
-    return name if name not in taken else next(each for each in numbered if each not in taken)
+    return (
+        name
+        if name not in taken
+        else next(candidate for candidate in numbered if candidate not in taken)
+    )
 
 
 def presets_of(kind: str) -> Sequence[Preset]:
-    """Return the presets of a kind that can be sent; none of any other."""
-    return next((each.presets for each in kinds_to_send() if each.kind == kind), ())
+    """Return the presets of an evidence kind, or none if the kind cannot be uploaded."""
+    return next((parser.presets for parser in kinds_to_send() if parser.kind == kind), ())
 
 
 def presets_to_pick() -> list[dict[str, Any]]:
-    """Return every kind that has presets, with the fields of each and the rule that it becomes."""
+    """Return each evidence kind that has presets, with every preset's fields and resulting rule."""
     return [
         {
             "kind": kind.kind,
@@ -179,12 +192,12 @@ def presets_to_pick() -> list[dict[str, Any]]:
                     "rule": rule_of(preset.gate(kind.kind, {})),
                     "fields": [
                         {
-                            "name": f"{kind.kind}:{preset.name}:{place}",
-                            "label": place.replace("_", " "),
+                            "name": f"{kind.kind}:{preset.name}:{parameter}",
+                            "label": parameter.replace("_", " "),
                             "value": ", ".join(value) if isinstance(value, tuple) else value,
                             "is_number": isinstance(value, int),
                         }
-                        for place, value in preset.asks.items()
+                        for parameter, value in preset.asks.items()
                     ],
                 }
                 for preset in kind.presets
@@ -201,13 +214,13 @@ class _NewestVersions(forms.ModelChoiceField):  # type: ignore[type-arg]  # not 
 
 
 class ChoosePolicyForm(forms.Form):
-    """Which policy is to hold in an environment."""
+    """Select the policy to activate in an environment."""
 
     policy_version = _NewestVersions(
         PolicyVersion.objects.none(),
         label="Policy",
-        empty_label="Choose a policy",
-        help_text="The newest published version of each.",
+        empty_label="Select a policy",
+        help_text="The latest published version of each policy is listed.",
     )
 
     def __init__(self, data: Any = None, *, offered: "QuerySet[PolicyVersion]") -> None:
@@ -218,17 +231,16 @@ class ChoosePolicyForm(forms.Form):
 
 
 class _Places(forms.ModelChoiceField):  # type: ignore[type-arg]  # not subscriptable at run time
-    """Environments, each with its project."""
+    """An environment choice field whose labels include the project."""
 
     def label_from_instance(self, environment: Any) -> str:
-        """Name both."""
         return f"{environment.project.name}, {environment.name}"
 
 
 class PlaceForm(forms.Form):
-    """Where a policy is looked at as if it held there."""
+    """Select the environment in which to preview a policy."""
 
-    environment = _Places(Environment.objects.none(), empty_label="Choose …")
+    environment = _Places(Environment.objects.none(), empty_label="Select an environment")
 
     def __init__(self, data: Any, *, visible: Any) -> None:
         super().__init__(data, auto_id="place_%s")
@@ -238,10 +250,10 @@ class PlaceForm(forms.Form):
 
 
 class ActivateForm(forms.Form):
-    """Where a version is put in force."""
+    """Select the environment in which to activate a policy version."""
 
     environment = forms.ModelChoiceField(
-        Environment.objects.none(), label="Environment", empty_label="Choose an environment"
+        Environment.objects.none(), label="Environment", empty_label="Select an environment"
     )
 
     def __init__(
@@ -251,23 +263,26 @@ class ActivateForm(forms.Form):
         visible: "QuerySet[Environment]",
         offered: "QuerySet[Environment]",
     ) -> None:
-        """Offer some environments; what is visible and not offered is left to the action to refuse."""
+        """List the ``offered`` environments.
+
+        Other visible ones pass validation so that the action denies them.
+        """
         super().__init__(data)
         field = self.fields["environment"]
         if isinstance(field, forms.ModelChoiceField):
-            places = offered.select_related("project").order_by("project__slug", "position")
+            environments = offered.select_related("project").order_by("project__slug", "position")
             field.queryset = visible.select_related("project")
             field.choices = [
-                ("", "Choose an environment"),
+                ("", "Select an environment"),
                 *(
                     (project, [(place.pk, place.name) for place in group])
-                    for project, group in groupby(places, lambda place: place.project.name)
+                    for project, group in groupby(environments, lambda place: place.project.name)
                 ),
             ]
 
 
 class CompareForm(forms.Form):
-    """Which two versions are compared."""
+    """The numbers of two policy versions to compare."""
 
     old = forms.IntegerField(min_value=1, max_value=2**31 - 1)
     new = forms.IntegerField(min_value=1, max_value=2**31 - 1)

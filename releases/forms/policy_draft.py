@@ -1,4 +1,4 @@
-"""A policy that is being written: what it asks for so far, in sentences, and who could sign that today."""
+"""Summarize and edit a draft policy: its requirements and who could approve under it today."""
 
 import copy
 import json
@@ -24,29 +24,29 @@ from releases.policy_document.in_words import (
 from releases.quorum import Rule, could_ever_be_met
 
 _LISTS: Final = frozenset({"gates", "approvals"})
-"""Members that are lists themselves; the others hold their rules in ``approvals``."""
-_BEFORE: Final = "Verified elsewhere before"
+"""Document fields that are lists of rules. Other fields keep their rules under ``approvals``."""
+_BEFORE: Final = "Prior verification in other environments"
 
 SIGNED: Final = {
-    "approvals": "every change",
-    "emergency": "emergency changes instead",
-    "rollback": "the way back instead",
+    "approvals": "all changes",
+    "emergency": "emergency changes (instead of the default rules)",
+    "rollback": "rollbacks (instead of the default rules)",
 }
-"""Where rules of approval stand in a document, and what they are asked for."""
+"""The document fields that contain approval rules, and the changes that each applies to."""
 
 _QUESTIONS: Final = ("compare", "licenses", "fairness", "reproducibility")
-"""What a gate may ask instead of an expression."""
+"""Gate fields that can be used instead of an expression."""
 
 
 @dataclass(frozen=True)
 class Signers:
-    """An approval rule, and who could sign for it today.
+    """An approval rule and the users who could satisfy it today.
 
     Attributes:
-        key: by which it is taken out.
-        signed: what it is asked for.
-        sentence: what it becomes.
-        people: their names; who is away comes last, with the time.
+        key: Identifies the rule for removal.
+        signed: The changes that the rule applies to.
+        sentence: A description of the rule.
+        people: The approvers' names. Absent users come last, with their return date.
     """
 
     key: str
@@ -57,87 +57,92 @@ class Signers:
 
 
 def asked_in(document: Any, policy: Policy | None = None) -> dict[str, dict[str, str]]:
-    """Return what has to hold, by the name under which it can be taken out.
+    """Return the document's requirements, by the key that removes each one.
 
     Args:
-        document: as it is written now, whether it is right or not.
-        policy: the same, where nothing is wrong with it; only then there are sentences.
+        document: The document being edited, which may be invalid.
+        policy: The parsed document, if it is valid. Descriptions are empty without it.
     """
     if not isinstance(document, dict):
         return {}
-    said = [" ".join(each.sentences) for each in gates_in_words(policy)] if policy else []
-    found = {
-        f"gates:{place}": {
-            "title": _title_of(each),
-            "rule": rule_of(each),
-            "sentence": said[place] if said else "",
-            "ci_toggle": _ci_toggle(policy.gates[place]) if policy else "",
+    descriptions = (
+        [" ".join(summary.sentences) for summary in gates_in_words(policy)] if policy else []
+    )
+    requirements = {
+        f"gates:{index}": {
+            "title": _title_of(gate),
+            "rule": rule_of(gate),
+            "sentence": descriptions[index] if descriptions else "",
+            "ci_toggle": _ci_toggle(policy.gates[index]) if policy else "",
         }
-        for place, each in enumerate(_rules_at(document, "gates"))
-        if isinstance(each, dict)
+        for index, gate in enumerate(_rules_at(document, "gates"))
+        if isinstance(gate, dict)
     }
-    if before := document.get("requires"):
-        found["requires"] = {
+    if requires := document.get("requires"):
+        requirements["requires"] = {
             "title": _BEFORE,
-            "rule": json.dumps(before, ensure_ascii=False),
+            "rule": json.dumps(requires, ensure_ascii=False),
             "sentence": " ".join(requires_in_words(policy)) if policy else "",
         }
-    return found
+    return requirements
 
 
 def signers_in(policy: Policy, environment: Environment | None) -> tuple[list[Signers], list[str]]:
-    """Return the approval rules with who could sign for them there today, and where people are too few."""
+    """Return the approval rules with their current approvers, and warnings about too few approvers."""
     now = timezone.now()
-    signers, short = [], []
+    summaries, warnings = [], []
     for kind, rules in _rules_of(policy):
-        there = holders_at(environment, rules) if environment and rules else None
-        signers += [
+        approvers = holders_at(environment, rules) if environment and rules else None
+        summaries += [
             Signers(
-                key=f"{kind}:{place}",
+                key=f"{kind}:{index}",
                 title=rule.title or rule.name,
                 signed=SIGNED[kind],
                 sentence=who_signs(rule),
-                people=_names(there, rule.name, now) if there else (),
+                people=_names(approvers, rule.name, now) if approvers else (),
             )
-            for place, rule in enumerate(rules)
+            for index, rule in enumerate(rules)
         ]
-        if there and (said := could_ever_be_met(_present(there, rules, now)).sentence):
-            short.append(said)
-    return signers, short
+        if approvers and (warning := could_ever_be_met(_present(approvers, rules, now)).sentence):
+            warnings.append(warning)
+    return summaries, warnings
 
 
-def _present(there: Approvers, rules: Sequence[ApprovalRule], now: datetime) -> list[Rule[int]]:
-    """Return the rules with those who are not away."""
-    away = {person for person in there.away if there.away_until(person, now)}
-    return [replace(rule, eligible=rule.eligible - away) for rule in there.quorum_rules(rules)]
+def _present(approvers: Approvers, rules: Sequence[ApprovalRule], now: datetime) -> list[Rule[int]]:
+    """Return the quorum rules without absent users."""
+    away = {person for person in approvers.away if approvers.away_until(person, now)}
+    return [replace(rule, eligible=rule.eligible - away) for rule in approvers.quorum_rules(rules)]
 
 
 def times_in(policy: Policy) -> list[str]:
-    """Return how long things last, in sentences."""
+    """Describe the policy's time limits."""
     hours = policy.emergency.review_within_hours
-    return [*lifetimes_in_words(policy), f"An emergency change is reviewed within {hours} h."]
+    return [*lifetimes_in_words(policy), f"Emergency changes must be reviewed within {hours} h."]
 
 
-def without(document: Any, asked: str) -> tuple[Any, str]:
-    """Return the document without one of the things that it asks for, and what that was.
+def without(document: Any, key: str) -> tuple[Any, str]:
+    """Remove a requirement and return the new document and the requirement's title.
 
     Raises:
-        InvalidInput: it does not ask for that, or nobody would be asked any more.
+        InvalidInput: The requirement does not exist, or removing it would leave no approval rule.
     """
-    left = copy.deepcopy(document) if isinstance(document, dict) else {}
-    if asked == "requires" and left.pop("requires", None):
-        return left, _BEFORE
-    member, _, place = asked.partition(":")
-    rules = _rules_at(left, member)
-    if place not in map(str, range(len(rules))):
-        raise InvalidInput("The document does not ask for that.")
-    gone = rules.pop(int(place))
-    if not rules and member not in _LISTS:
-        # An empty list would mean that nobody is asked. Without it the rules of every change hold.
-        del left[member]["approvals"]
-        if member == "rollback" and left.pop(member):
-            raise InvalidInput("Then nobody would be asked. If you mean that, write it below.")
-    return left, _title_of(gone)
+    updated = copy.deepcopy(document) if isinstance(document, dict) else {}
+    if key == "requires" and updated.pop("requires", None):
+        return updated, _BEFORE
+    field, _, index = key.partition(":")
+    rules = _rules_at(updated, field)
+    if index not in map(str, range(len(rules))):
+        raise InvalidInput("The policy does not contain that rule. Reload the page and try again.")
+    removed = rules.pop(int(index))
+    if not rules and field not in _LISTS:
+        # An empty list would require no approval. Without the list, the default rules apply.
+        del updated[field]["approvals"]
+        if field == "rollback" and updated.pop(field):
+            raise InvalidInput(
+                "Removing this rule would allow rollbacks without approval. If you intend that, "
+                "edit the JSON document below."
+            )
+    return updated, _title_of(removed)
 
 
 def toggle_require_ci(document: Any, key: str) -> tuple[Any, str]:
@@ -165,19 +170,19 @@ def _ci_toggle(gate: Gate) -> str:
 
 
 def rule_of(gate: Mapping[str, Any]) -> str:
-    """Return what decides in a gate, as it will stand in the document."""
+    """Return the gate's condition as it appears in the document."""
     if "expression" in gate:
         return str(gate["expression"])
-    asked = {name: gate[name] for name in _QUESTIONS if name in gate}
-    return json.dumps(asked, ensure_ascii=False)
+    condition = {name: gate[name] for name in _QUESTIONS if name in gate}
+    return json.dumps(condition, ensure_ascii=False)
 
 
-def _rules_at(document: Mapping[str, Any], member: str) -> list[Any]:
-    """Return the gates, or the approval rules of some kind of change; the very list, to be changed."""
-    found = document.get(member)
-    if member not in _LISTS and isinstance(found, dict):
-        found = found.get("approvals")
-    return found if isinstance(found, list) else []
+def _rules_at(document: Mapping[str, Any], field: str) -> list[Any]:
+    """Return the gates or the approval rules under a field. The list is not a copy."""
+    value = document.get(field)
+    if field not in _LISTS and isinstance(value, dict):
+        value = value.get("approvals")
+    return value if isinstance(value, list) else []
 
 
 def _title_of(rule: Any) -> str:
@@ -185,15 +190,20 @@ def _title_of(rule: Any) -> str:
 
 
 def _rules_of(policy: Policy) -> Iterator[tuple[str, Sequence[ApprovalRule]]]:
-    """Yield the approval rules by what they are asked for."""
+    """Yield each ``APPROVAL_SCOPES`` key with its approval rules."""
     yield "approvals", policy.approvals
     yield "emergency", policy.emergency.approvals or ()
     yield "rollback", policy.rollback or ()
 
 
-def _names(there: Approvers, rule: str, now: datetime) -> list[str]:
-    found = [(there.away_until(each, now), there.people[each]) for each in there.holders[rule]]
+def _names(approvers: Approvers, rule: str, now: datetime) -> list[str]:
+    candidates = [
+        (approvers.away_until(user_id, now), approvers.people[user_id])
+        for user_id in approvers.holders[rule]
+    ]
     return [
         f"{person.display_name} (away until {in_words(until)})" if until else person.display_name
-        for until, person in sorted(found, key=lambda each: (bool(each[0]), each[1].display_name))
+        for until, person in sorted(
+            candidates, key=lambda candidate: (bool(candidate[0]), candidate[1].display_name)
+        )
     ]

@@ -1,4 +1,4 @@
-"""What a policy says about time, as a form beside the document."""
+"""A form for a policy's time limits, shown next to the JSON document."""
 
 import copy
 from typing import Any, Final
@@ -12,7 +12,7 @@ _INSIDE: Final = {
     "soak_hours": "requires",
     "review_within_hours": "emergency",
 }
-"""A field is called as its member; these stand inside of another."""
+"""Form fields are named after document fields. These are nested under the given parent."""
 
 
 def _hours(label: str) -> forms.IntegerField:
@@ -20,27 +20,28 @@ def _hours(label: str) -> forms.IntegerField:
 
 
 class TimesForm(forms.Form):
-    """Where a release must have run before, and how long things last."""
+    """Edit a policy's prior verification, soak time and expiry settings."""
 
     prefix = "times"
 
     verified_in = forms.CharField(
-        label="Verified before in",
+        label="Require prior verification in",
         required=False,
         max_length=1000,
-        help_text="Names of environments, such as: testing, staging",
+        help_text="Environment names, such as: testing, staging",
     )
-    soak_hours = _hours("Hours that it must have run there")
-    approval_ttl_hours = _hours("Hours after which a signature runs out")
-    request_ttl_hours = _hours("Hours after which a request that is not approved expires")
-    missed_start_hours = _hours("Hours within which a missed start is made up for")
-    review_within_hours = _hours("Hours within which an emergency change is reviewed")
+    soak_hours = _hours("Soak time (hours)")
+    approval_ttl_hours = _hours("Approval expiry (hours)")
+    request_ttl_hours = _hours("Unapproved request expiry (hours)")
+    missed_start_hours = _hours("Grace period for a missed start (hours)")
+    review_within_hours = _hours("Emergency review deadline (hours)")
     newer_supersedes = forms.BooleanField(
-        label="An approved change gives way to a newer one that contains all of it", required=False
+        label="Let a newer change supersede an approved change whose content it includes",
+        required=False,
     )
 
     def __init__(self, data: Any = None, *, document: Any = None) -> None:
-        """Begin with what the document says, whether it is right or not."""
+        """Take the initial values from the document, even if it is invalid."""
         initial = {name: _holder(document, name).get(name) for name in self.base_fields}
         if isinstance(initial["verified_in"], list):
             initial["verified_in"] = ", ".join(map(str, initial["verified_in"]))
@@ -49,33 +50,33 @@ class TimesForm(forms.Form):
             field.show_hidden_initial = True
 
     def clean_verified_in(self) -> list[str]:
-        """Return the names, however they are separated."""
-        typed: str = self.cleaned_data["verified_in"].lower()
-        return list(dict.fromkeys(typed.replace(",", " ").replace(";", " ").split()))
+        """Split the environment names at commas, semicolons and whitespace."""
+        value: str = self.cleaned_data["verified_in"].lower()
+        return list(dict.fromkeys(value.replace(",", " ").replace(";", " ").split()))
 
     def put_into(self, document: dict[str, Any]) -> dict[str, Any]:
-        """Return the document with what was changed here; the rest stays as it was typed there.
+        """Return a copy of the document with only the changed fields updated.
 
         Raises:
-            InvalidInput: a field holds nothing that a document could say.
+            InvalidInput: A changed field is invalid.
         """
         changed = copy.deepcopy(document)
         for name in self.changed_data:
             if name in self.errors:
                 raise InvalidInput(f"{self[name].label}: {self.errors[name][0]}")
-            holder = _holder(changed, name)
-            holder[name] = self.cleaned_data[name]
-            if not holder[name]:
-                del holder[name]
-            if outer := _INSIDE.get(name):
-                changed[outer] = holder
-                if not holder:
-                    del changed[outer]
+            parent = _holder(changed, name)
+            parent[name] = self.cleaned_data[name]
+            if not parent[name]:
+                del parent[name]
+            if parent_name := _INSIDE.get(name):
+                changed[parent_name] = parent
+                if not parent:
+                    del changed[parent_name]
         return changed
 
 
 def _holder(document: Any, name: str) -> dict[str, Any]:
-    """Return the object in which the member stands; an empty one where there is none."""
+    """Return the object that contains the field, or an empty dict."""
     if name in _INSIDE and isinstance(document, dict):
         document = document.get(_INSIDE[name])
     return document if isinstance(document, dict) else {}

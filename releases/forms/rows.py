@@ -1,7 +1,7 @@
-"""Rows of a form, each with a box per column; a row is added or taken away by a button of the same form.
+"""A form field for a table, with one input per cell and buttons that add and remove rows.
 
-The boxes are called ``metrics-0-type``. The buttons send the whole form, so they work without a script; with
-htmx only the rows are drawn anew.
+Inputs have names like ``metrics-0-type``. The buttons submit the whole form, so they work without
+JavaScript. With htmx, only the rows are rendered again.
 """
 
 import re
@@ -14,7 +14,7 @@ from django import forms
 from releases.cards.fields import LONGEST_LINE, MOST_ROWS, CardField
 
 ADD, REMOVE = "add_row", "remove_row"
-"""Names of the buttons; their values are a field, and a field with a row's place."""
+"""Button names. Their values are ``<field>`` and ``<field>-<row index>``."""
 
 _PLACE: Final = re.compile(r"([a-z_]+)-([0-9]{1,6})")
 
@@ -22,31 +22,34 @@ Rows = list[dict[str, str]]
 
 
 class RowsWidget(forms.Widget):
-    """Reads the boxes; a template draws them."""
+    """Read the submitted cells. A template renders them."""
 
     def __init__(self, field: CardField) -> None:
         super().__init__()
         self.columns = field.columns
 
     def value_from_datadict(self, data: Mapping[str, Any], _files: Any, name: str) -> Rows:
-        """Return the rows in their order, the blank ones among them."""
-        places = {
-            int(found[2])
+        """Return the rows in order, including blank ones."""
+        indexes = {
+            int(match[2])
             for key in data
-            if (found := _PLACE.match(key)) and found[1] == name and key[found.end() :][:1] == "-"
+            if (match := _PLACE.match(key)) and match[1] == name and key[match.end() :][:1] == "-"
         }
         return [
-            {each.name: str(data.get(f"{name}-{place}-{each.name}", "")) for each in self.columns}
-            for place in sorted(places)
+            {
+                column.name: str(data.get(f"{name}-{index}-{column.name}", ""))
+                for column in self.columns
+            }
+            for index in sorted(indexes)
         ]
 
     def value_omitted_from_data(self, _data: Any, _files: Any, _name: str) -> bool:
-        """No box at all is no rows."""
+        """Treat missing inputs as an empty table."""
         return False
 
 
 class RowsField(forms.Field):
-    """Rows, still to be cleaned."""
+    """A list of rows, which the form must still validate."""
 
     def __init__(self, field: CardField, **options: Any) -> None:
         super().__init__(required=False, widget=RowsWidget(field), **options)
@@ -55,7 +58,7 @@ class RowsField(forms.Field):
 
 @dataclass(frozen=True, kw_only=True)
 class Cell:
-    """One box; with ``words`` a choice, and high where much may be written."""
+    """One table input. It is a select if ``words`` lists choices."""
 
     id: str
     name: str
@@ -66,13 +69,13 @@ class Cell:
 
     @property
     def is_high(self) -> bool:
-        """Whether a line is too little."""
+        """Whether the cell needs a textarea."""
         return self.longest > LONGEST_LINE
 
 
 @dataclass(frozen=True, kw_only=True)
 class RowShown:
-    """One row with its boxes; ``place`` is what its button sends."""
+    """One rendered row. ``place`` is the value of its remove button."""
 
     number: int
     place: str
@@ -82,7 +85,7 @@ class RowShown:
 
 @dataclass(frozen=True, kw_only=True)
 class RowsShown:
-    """All rows of a field, at least one."""
+    """The rendered rows of a field. There is always at least one."""
 
     field: forms.BoundField
     rows: Sequence[RowShown]
@@ -90,16 +93,16 @@ class RowsShown:
 
 
 def shown(field: forms.BoundField, *, new: str = "") -> RowsShown | None:
-    """Return the rows as a template draws them; None for a field of another kind.
+    """Return the rows for the template, or None if the field is not a table.
 
     Args:
-        new: name of the field whose last row was asked for right now; it gets the focus.
+        new: The name of the field that just gained a row. That row gets the focus.
     """
     if not isinstance(field.field, RowsField):
         return None
     rows: Rows = field.value() or [{}]
     last = len(rows) if field.name == new else 0
-    made = [
+    row_contexts = [
         RowShown(
             number=number,
             place=f"{field.name}-{number - 1}",
@@ -108,30 +111,30 @@ def shown(field: forms.BoundField, *, new: str = "") -> RowsShown | None:
         )
         for number, row in enumerate(rows, 1)
     ]
-    return RowsShown(field=field, rows=made, may_grow=len(rows) < MOST_ROWS)
+    return RowsShown(field=field, rows=row_contexts, may_grow=len(rows) < MOST_ROWS)
 
 
 def regrown(form: forms.Form, data: Mapping[str, Any]) -> dict[str, Any] | None:
-    """Return what the form holds after a row was asked for or taken away; None if none was."""
+    """Return the form values after adding or removing a row, or None if neither button was used."""
     if ADD not in data and REMOVE not in data:
         return None
     values = {
         name: field.widget.value_from_datadict(data, {}, name)
         for name, field in form.fields.items()
     }
-    name, place = str(data.get(ADD, "")), _PLACE.fullmatch(str(data.get(REMOVE, "")))
+    name, match = str(data.get(ADD, "")), _PLACE.fullmatch(str(data.get(REMOVE, "")))
     if isinstance(form.fields.get(name), RowsField):
         values[name] = [*values[name], {}][:MOST_ROWS]
-    if place and isinstance(form.fields.get(place[1]), RowsField):
-        del values[place[1]][int(place[2]) : int(place[2]) + 1]
+    if match and isinstance(form.fields.get(match[1]), RowsField):
+        del values[match[1]][int(match[2]) : int(match[2]) + 1]
     return values
 
 
-def _cells(name: str, field: RowsField, row: Mapping[str, str], place: int) -> Iterator[Cell]:
+def _cells(name: str, field: RowsField, row: Mapping[str, str], index: int) -> Iterator[Cell]:
     for column in field.columns:
         yield Cell(
-            id=f"id_{name}-{place}-{column.name}",
-            name=f"{name}-{place}-{column.name}",
+            id=f"id_{name}-{index}-{column.name}",
+            name=f"{name}-{index}-{column.name}",
             title=column.title,
             value=row.get(column.name, ""),
             longest=column.longest,

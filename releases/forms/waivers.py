@@ -1,4 +1,4 @@
-"""What people type about waivers."""
+"""Forms that create and revoke waivers."""
 
 from collections.abc import Iterable
 from typing import Any
@@ -9,29 +9,30 @@ from catalog.forms.moments import MomentField
 
 
 class WaiveForm(forms.Form):
-    """Which gate is accepted, why, and until when."""
-
     gate = forms.ChoiceField()
     reason = forms.CharField(
         max_length=2000,
-        label="Why this can be accepted",
+        label="Reason",
         widget=forms.Textarea(attrs={"rows": 3}),
-        help_text="Whoever signs the change reads it, and auditors do.",
+        help_text="Explain why the risk is acceptable. Shown to approvers and auditors.",
     )
     compensating_control = forms.CharField(
         required=False,
         max_length=2000,
-        label="What is done instead",
+        label="Compensating control",
         widget=forms.Textarea(attrs={"rows": 2}),
-        help_text="Such as: the page is switched off until it is mended.",
+        help_text="For example: the affected page is disabled until the fix is deployed.",
     )
-    expires_at = MomentField(label="Until", help_text="Then the gate closes again by itself.")
+    expires_at = MomentField(label="Expires", help_text="After this time, the gate blocks again.")
     artifact_version = forms.TypedChoiceField(
         coerce=int,
         required=False,
         empty_value=None,
-        label="For",
-        help_text="A waiver for a version holds in every request that puts it on this environment.",
+        label="Applies to",
+        help_text=(
+            "A waiver for a version applies to every request that deploys that version to this "
+            "environment."
+        ),
     )
     statement_digest = forms.CharField(required=False, max_length=71, widget=forms.HiddenInput)
 
@@ -55,11 +56,9 @@ class WaiveForm(forms.Form):
 
 
 class EndWaiverForm(forms.Form):
-    """Why a waiver is ended."""
-
     reason = forms.CharField(
         max_length=2000,
-        label="Why it is not accepted any longer",
+        label="Reason",
         widget=forms.Textarea(attrs={"rows": 3}),
-        help_text="The gate closes again at once, and signatures given under the waiver no longer count.",
+        help_text="The gate blocks again immediately, and approvals given under the waiver are invalidated.",
     )

@@ -1,4 +1,4 @@
-"""Artifact versions and the evidence about them."""
+"""Pages for artifact versions and their evidence."""
 
 from typing import Any, BinaryIO, cast
 
@@ -47,12 +47,11 @@ class ArtifactsPage(ProjectPage):
     tab = "releases:artifacts"
 
     def context(self) -> dict[str, Any]:
-        """List the versions, newest first."""
-        asked = ArtifactFilter(self.request.GET or None)
+        filter_form = ArtifactFilter(self.request.GET or None)
         versions = ArtifactVersion.objects.filter(artifact__project=self.project)
-        if asked.is_bound and asked.is_valid() and asked.cleaned_data["q"]:
-            versions = versions.filter(artifact__name__istartswith=asked.cleaned_data["q"])
-        listed = versions.select_related("artifact", "registered_by").annotate(
+        if filter_form.is_bound and filter_form.is_valid() and filter_form.cleaned_data["q"]:
+            versions = versions.filter(artifact__name__istartswith=filter_form.cleaned_data["q"])
+        annotated = versions.select_related("artifact", "registered_by").annotate(
             reports=Count("evidence", distinct=True),
             barred=Exists(
                 Bar.objects.standing().on([OuterRef("digest")], self.project.pk)  # type: ignore[list-item]  # a reference
@@ -60,8 +59,8 @@ class ArtifactsPage(ProjectPage):
         )
         return {
             **super().context(),
-            "shown": slice_of(listed, self.request, descending=True, size=PAGE_SIZE),
-            "filter": asked,
+            "shown": slice_of(annotated, self.request, descending=True, size=PAGE_SIZE),
+            "filter": filter_form,
             "may_seal": self.permissions.may(Permission.SEAL_RELEASE),
         }
 
@@ -73,25 +72,25 @@ class ArtifactVersionPage(Page):
 
     @cached_property
     def version(self) -> ArtifactVersion:
-        """The version of the address; 404 for one that may not be seen."""
+        """The artifact version in the URL. Raises 404 if the user cannot view it."""
         visible = ArtifactVersion.objects.visible_to(self.caller)
         return get_object_or_404(
             visible.select_related("artifact__project", "registered_by"), pk=self.kwargs["pk"]
         )
 
     def context(self) -> dict[str, Any]:
-        """Show what it is, what is known about it, and where it went."""
-        version, barred = self.version, bars_on_version(self.version)
+        """Show the version with its evidence and releases."""
+        version, quarantines = self.version, bars_on_version(self.version)
         project = version.artifact.project
         permissions = permissions_in(project, self.caller)
         releases = version.releases.annotate(runs_in=names_where_it_runs(project)).order_by("-id")
         artifacts = reverse("releases:artifacts", args=[project.slug])
-        asked = self.request.GET.get("against", "")
+        environment_name = self.request.GET.get("against", "")
         return {
             "version": version,
-            "barred": barred,
-            "may_bar": not barred and permissions.may(Permission.BAR_CONTENT),
-            "against": compared_in(version, asked) if is_compared(version) else None,
+            "barred": quarantines,
+            "may_bar": not quarantines and permissions.may(Permission.BAR_CONTENT),
+            "against": compared_in(version, environment_name) if is_compared(version) else None,
             "model_card": summary_of(version, self.caller),
             "artifact": version.artifact,
             "project": project,
@@ -119,33 +118,29 @@ class AddAuthors(PageAction, ArtifactVersionPage):
     form_name = "authors_form"
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Put them on the list."""
         add_authors(self.version, **fields, by=self.caller)
-        return f"{self.version} names them now. Whoever wrote it may not sign for it, nor may you."
+        return f"Authors added to {self.version}. Neither you nor its authors can approve this version."
 
     def back(self) -> str:
-        """Return to the version's page."""
         return reverse("releases:artifact-version", args=[self.version.pk])
 
 
 class _AddEvidence(PageAction):
-    """A report arrives by hand; machines send theirs through the API."""
+    """Upload a report manually. Service accounts use the API instead."""
 
     form_name = "evidence_form"
 
     def form(self, data: Any = None) -> EvidenceForm:
-        """Return the form with the file that was sent."""
         return EvidenceForm(data, self.request.FILES if data is not None else None)
 
     def about(self) -> ArtifactVersion | Release:
-        """Return what the report is about."""
+        """Return the artifact version or release to attach evidence to."""
         raise NotImplementedError
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Keep it."""
         uploads: list[UploadedFile[Any]] = fields["file"]
         first, *others = [
-            SentFile(cast("BinaryIO", each.file), each.name or "") for each in uploads
+            SentFile(cast("BinaryIO", upload.file), upload.name or "") for upload in uploads
         ]
         evidence = add_evidence(
             self.about(),
@@ -161,40 +156,39 @@ class _AddEvidence(PageAction):
 
 
 class _AddMixedReports(PageAction):
-    """A folder arrives by hand: whoever sent it sees what each file was taken for."""
+    """Upload a folder of reports manually and show the kind detected for each file."""
 
     form_name = "mixed_form"
 
     def form(self, data: Any = None) -> MixedReportsForm:
-        """Return the form with the files that were sent."""
         return MixedReportsForm(data, self.request.FILES if data is not None else None)
 
     def about(self) -> ArtifactVersion | Release:
-        """Return what the reports are about."""
+        """Return the artifact version or release to attach evidence to."""
         raise NotImplementedError
 
     def act(self, fields: dict[str, Any]) -> HttpResponse:
-        """Add what can be read, and show what became of each."""
+        """Add the readable reports and show the result for each file."""
         uploads: list[UploadedFile[Any]] = fields["reports"]
-        files = [SentFile(cast("BinaryIO", each.file), each.name or "") for each in uploads]
-        about = self.about()
-        taken = add_mixed_reports(about, files, by=self.caller)
+        files = [SentFile(cast("BinaryIO", upload.file), upload.name or "") for upload in uploads]
+        subject = self.about()
+        results = add_mixed_reports(subject, files, by=self.caller)
         return self.show(
             taken=[
                 {
-                    "names": each.names,
-                    "kind": name_of(each.evidence.kind) if each.evidence else "",
-                    "evidence": each.evidence,
-                    "replaced": describe_replaced(each.evidence) if each.evidence else "",
-                    "why_not": each.why_not,
+                    "names": result.names,
+                    "kind": name_of(result.evidence.kind) if result.evidence else "",
+                    "evidence": result.evidence,
+                    "replaced": describe_replaced(result.evidence) if result.evidence else "",
+                    "why_not": result.why_not,
                 }
-                for each in taken
+                for result in results
             ],
             checked_again=ChangeRequest.objects.open()
-            .filter(concerned(about))
+            .filter(concerned(subject))
             .select_related("environment")
             .order_by("number")
-            if any(each.evidence for each in taken)
+            if any(result.evidence for result in results)
             else (),
         )
 
@@ -203,11 +197,9 @@ class AddMixedReportsToVersion(_AddMixedReports, ArtifactVersionPage):
     """``/artifact-versions/<id>/reports/``."""
 
     def about(self) -> ArtifactVersion:
-        """Return the version."""
         return self.version
 
     def back(self) -> str:
-        """Return to the version's page."""
         return reverse("releases:artifact-version", args=[self.version.pk])
 
 
@@ -215,11 +207,9 @@ class AddMixedReportsToRelease(_AddMixedReports, ReleasePage):
     """``/projects/<slug>/releases/<version>/reports/``."""
 
     def about(self) -> Release:
-        """Return the release."""
         return self.release
 
     def back(self) -> str:
-        """Return to the release's page."""
         return reverse("releases:release", args=[self.project.slug, self.release.version])
 
 
@@ -227,11 +217,9 @@ class AddEvidenceToVersion(_AddEvidence, ArtifactVersionPage):
     """``/artifact-versions/<id>/evidence/``."""
 
     def about(self) -> ArtifactVersion:
-        """Return the version."""
         return self.version
 
     def back(self) -> str:
-        """Return to the version's page."""
         return reverse("releases:artifact-version", args=[self.version.pk])
 
 
@@ -239,26 +227,23 @@ class AddEvidenceToRelease(_AddEvidence, ReleasePage):
     """``/projects/<slug>/releases/<version>/evidence/``."""
 
     def about(self) -> Release:
-        """Return the release."""
         return self.release
 
     def back(self) -> str:
-        """Return to the release's page."""
         return reverse("releases:release", args=[self.project.slug, self.release.version])
 
 
 class RawEvidence(Page):
-    """``/evidence/<id>/raw/``: the bytes as they came, to be saved and never to be shown."""
+    """``/evidence/<id>/raw/``: download the original report. It is never displayed inline."""
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Send the bytes."""
         evidence = get_object_or_404(Evidence.objects.visible_to(self.caller), pk=self.kwargs["pk"])
         name = evidence.file_name or f"{evidence.kind}-{evidence.pk}"
-        sent: HttpResponseBase = FileResponse(
+        response: HttpResponseBase = FileResponse(
             open_report(evidence),
             as_attachment=True,
             filename=name,
             content_type="application/octet-stream",
         )
-        sent.headers["X-Content-SHA256"] = evidence.sha256
-        return cast("HttpResponse", sent)
+        response.headers["X-Content-SHA256"] = evidence.sha256
+        return cast("HttpResponse", response)

@@ -1,4 +1,4 @@
-"""The forms that bar a release or a version. What is barred is on the portal's page of the bar."""
+"""Pages that quarantine a release or an artifact version. The detail page is in ``portal``."""
 
 from typing import Any
 
@@ -16,43 +16,45 @@ from releases.views.releases import ReleasePage
 
 
 class _BarPage(FormPage):
-    """One form: why."""
+    """Base form page that asks for the reason for a quarantine."""
 
     template_name = "catalog/project_form.html"
     made: Bar | None = None
 
     @property
     def thing(self) -> Release | ArtifactVersion:
-        """What is to be barred."""
+        """The release or artifact version to quarantine."""
         raise NotImplementedError
 
     @property
     def thing_url(self) -> str:
-        """Its page."""
+        """The URL of the subject's page."""
         raise NotImplementedError
 
     def form(self, data: Any = None) -> forms.Form:
-        """Return the form; who may not bar everywhere is not asked."""
+        """Return the form, offering all projects only to users with that permission."""
         everywhere = allowed_portal(self.caller, PortalPermission.BAR_EVERYWHERE)
         return BarForm(data, may_bar_everywhere=everywhere)
 
     def asked(self, name: str) -> dict[str, Any]:
-        """Return what the form's page says."""
+        """Return the title, introduction and button label of the page."""
         return {
-            "title": f"Bar {name}",
-            "lead": "Change requests for it stop, whatever they call it, also one that is being carried out. "
-            "What runs already stays, and is shown as barred.",
-            "submit_label": "Bar it",
+            "title": f"Quarantine {name}",
+            "lead": (
+                "Stops every change request that contains this content under any name, including "
+                "deployments in progress. Content that is already deployed keeps running and is "
+                "marked as quarantined."
+            ),
+            "submit_label": "Quarantine",
             "cancel_url": self.thing_url,
         }
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Bar it."""
         self.made = bar(self.thing, **fields, by=self.caller)
-        return f"{self.made.label.capitalize()} is barred."
+        return f"{self.made.label.capitalize()} is quarantined."
 
     def back(self) -> str:
-        """Go to the bar, which says what it stopped and where its content runs."""
+        """Redirect to the quarantine, which lists the stopped requests and where the content is deployed."""
         return reverse("portal:bar", args=[self.made.pk]) if self.made else self.thing_url
 
 
@@ -63,16 +65,14 @@ class BarReleasePage(_BarPage, ReleasePage):
 
     @property
     def thing(self) -> Release:
-        """The release."""
         return self.release
 
     @property
     def thing_url(self) -> str:
-        """Its page."""
         return reverse("releases:release", args=[self.project.slug, self.release.version])
 
     def context(self) -> dict[str, Any]:
-        """Refuse the form to those who may not use it."""
+        """Check the permission before showing the form."""
         self.require(Permission.BAR_CONTENT)
         crumbs = [*self.crumbs, (self.release.version, self.thing_url)]
         return {"crumbs": crumbs, **self.asked(f"release {self.release.version}")}
@@ -85,16 +85,14 @@ class BarVersionPage(_BarPage, ArtifactVersionPage):
 
     @property
     def thing(self) -> ArtifactVersion:
-        """The version."""
         return self.version
 
     @property
     def thing_url(self) -> str:
-        """Its page."""
         return reverse("releases:artifact-version", args=[self.version.pk])
 
     def context(self) -> dict[str, Any]:
-        """Refuse the form to those who may not use it."""
+        """Check the permission before showing the form."""
         project = self.version.artifact.project
         require(Permission.BAR_CONTENT, self.caller, project)
         crumbs = [

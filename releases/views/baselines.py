@@ -41,7 +41,6 @@ class BaselinesPage(Page):
         }
 
     def back(self) -> str:
-        """Return the list's URL."""
         return reverse("releases:baselines")
 
 
@@ -90,7 +89,6 @@ class EditBaseline(PageAction):
         )
 
     def context(self) -> dict[str, Any]:
-        """Show the form."""
         return {
             "crumbs": [
                 ("Policies", reverse("releases:policies")),
@@ -107,7 +105,6 @@ class EditBaseline(PageAction):
         return f"{baseline} is the active baseline for {baseline.selector.describe()}."
 
     def back(self) -> str:
-        """Return the list's URL."""
         return reverse("releases:baselines")
 
     def _initial(self) -> dict[str, Any]:

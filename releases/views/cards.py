@@ -1,4 +1,4 @@
-"""Model cards: one, its history, its review, and all that one may see."""
+"""Pages that list, show, edit, compare and review model cards."""
 
 from collections.abc import Mapping
 from typing import Any, BinaryIO, Final, cast
@@ -51,13 +51,13 @@ LARGEST_NUMBER: Final = 2**31 - 1
 
 
 class CardPage(Page):
-    """``/artifact-versions/<id>/card/``: what stands there, or an earlier revision (``?revision=``)."""
+    """``/artifact-versions/<id>/card/``: the current revision, or the one in ``?revision=``."""
 
     template_name = "releases/cards/card.html"
 
     @cached_property
     def version(self) -> ArtifactVersion:
-        """The model's version; 404 for one that may not be seen, or is of no model."""
+        """The model version in the URL. Raises 404 if it is not visible or not a model."""
         visible = ArtifactVersion.objects.visible_to(self.caller).select_related(
             "artifact__project"
         )
@@ -65,26 +65,24 @@ class CardPage(Page):
 
     @cached_property
     def card(self) -> ModelCard | None:
-        """Its card, if it has one."""
-        card = ModelCard.objects.select_related("owner").filter(artifact_version=self.version)
-        found = card.first()
-        if found is not None:
-            found.artifact_version, found.project = self.version, self.version.artifact.project
-        return found
+        cards = ModelCard.objects.select_related("owner").filter(artifact_version=self.version)
+        card = cards.first()
+        if card is not None:
+            card.artifact_version, card.project = self.version, self.version.artifact.project
+        return card
 
     @cached_property
     def permissions(self) -> ProjectPermissions:
-        """What whoever looks may do here."""
         return permissions_in(self.version.artifact.project, self.caller)
 
     @property
     def may_edit(self) -> bool:
-        """Whether whoever looks may write and review cards here."""
+        """Whether the user can edit and review model cards in the project."""
         return self.permissions.may(Permission.EDIT_MODEL_CARD)
 
     @cached_property
     def revisions(self) -> list[CardRevision]:
-        """The newest revisions."""
+        """The most recent revisions."""
         if self.card is None:
             return []
         rows = self.card.revisions.select_related("saved_by", "owner", "evidence")
@@ -92,15 +90,14 @@ class CardPage(Page):
 
     @cached_property
     def revision(self) -> CardRevision | None:
-        """The revision that is shown."""
-        asked = number_of(self.request.GET.get("revision", ""))
-        found = self._numbered(asked or (self.card.revision if self.card else 0))
-        if asked and found is None:
+        number = number_of(self.request.GET.get("revision", ""))
+        revision = self._numbered(number or (self.card.revision if self.card else 0))
+        if number and revision is None:
             raise Http404
-        return found
+        return revision
 
     def context(self) -> dict[str, Any]:
-        """Show the card, its history, and what may be done with it."""
+        """Show the card with its history and available actions."""
         card, revision = self.card, self.revision
         common = {
             "version": self.version,
@@ -128,7 +125,6 @@ class CardPage(Page):
 
     @property
     def crumbs(self) -> list[tuple[str, str]]:
-        """The way here."""
         project = self.version.artifact.project
         return [
             ("Projects", reverse("catalog:projects")),
@@ -138,28 +134,27 @@ class CardPage(Page):
         ]
 
     def back(self) -> str:
-        """Return the card's address."""
         return reverse("releases:card", args=[self.version.pk])
 
     def _numbered(self, number: int) -> CardRevision | None:
-        found = next((each for each in self.revisions if each.number == number), None)
-        if found is None and self.card is not None and number:
+        match = next((revision for revision in self.revisions if revision.number == number), None)
+        if match is None and self.card is not None and number:
             rows = self.card.revisions.select_related("saved_by", "owner", "evidence")
-            found = rows.filter(number=number).first()
-        if found is not None and self.card is not None:
-            found.card = self.card
-        return found
+            match = rows.filter(number=number).first()
+        if match is not None and self.card is not None:
+            match.card = self.card
+        return match
 
     def _reviews(self, card: ModelCard) -> list[CardReview]:
         rows = CardReview.objects.filter(revision__card=card)
         return list(rows.select_related("revision", "reviewed_by")[:MOST_REVIEWS])
 
     def _review(self, card: ModelCard, revision: CardRevision) -> dict[str, Any]:
-        """Return the form for whoever may review, or why they may not."""
+        """Return the review form, or the reason why the user cannot review."""
         if not self.may_edit or revision.number != card.revision:
             return {}
         if not card.is_complete:
-            return {"why_not": "A card is reviewed when it is complete."}
+            return {"why_not": "The card must be complete before it can be reviewed."}
         if reason := why_not_reviewer(card, self.caller):
             return {"why_not": reason}
         return {"review_form": ReviewCardForm(initial={"revision": card.revision})}
@@ -172,24 +167,25 @@ class ReviewCard(PageAction, CardPage):
     form_name = "review_form"
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Confirm it, or send it back."""
+        """Approve the revision or request changes."""
         if self.card is None:
             raise Http404
         review = review_card(self.card, **fields, by=self.caller)
         if review.sent_back:
-            return "It is sent back. What you wrote stands beside it, and its owner is told."
-        return f"Reviewed. The next review is due on {review.next_review_at:%-d %B %Y}."
+            return "Changes requested. Your comment is shown on the card, and its owner will be notified."
+        return f"Revision approved. The next review is due on {review.next_review_at:%-d %B %Y}."
 
 
 class _WritesCard(FormPage, CardPage):
-    """A form about the card, for those who may write it."""
+    """Base form page for users who can edit the card."""
 
     def context(self) -> dict[str, Any]:
-        """Refuse those who may not before they have typed anything."""
+        """Check the permission before showing the form."""
         if not self.may_edit:
             raise PermissionDenied(
-                f"You may not write model cards in the project {self.version.artifact.project}. A role that "
-                "writes model cards there would allow it."
+                "You do not have permission to edit model cards in the project "
+                f"{self.version.artifact.project}. Ask a project administrator for a role with "
+                "that permission."
             )
         return {
             "version": self.version,
@@ -207,26 +203,25 @@ class EditCard(_WritesCard):
 
     @cached_property
     def beginning(self) -> tuple[dict[str, Any], CardSource, str]:
-        """What the form begins with, where it is from, and a sentence about that."""
-        stands = standing(self.card)
-        if stands is not None:
-            return _initial(stands.content, stands), CardSource.EDITED, ""
+        """The form's initial values, their source, and a message that describes the source."""
+        current = standing(self.card)
+        if current is not None:
+            return _initial(current.content, current), CardSource.EDITED, ""
         content, source, before = begun(self.version)
-        first = _initial(content, before)
-        return first, source, _begun_in_words(content, before)
+        initial = _initial(content, before)
+        return initial, source, _begun_in_words(content, before)
 
     def form(self, data: Any = None) -> forms.Form:
-        """Return the form, with what stands there or what a new card begins with."""
+        """Return the form, prefilled from the current revision or the defaults for a new card."""
         number = self.card.revision if self.card else 0
         initial = {} if data is not None else {**self.beginning[0], "expected": number}
         return CardForm(self.version.artifact.project, data, initial=initial)
 
     def context(self) -> dict[str, Any]:
-        """Say what the form begins with."""
         return {**super().context(), "beginning": self.beginning[2]}
 
     def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Save it; or show the same with a row more or less, and save nothing."""
+        """Save the card, or add or remove a table row without saving."""
         project = self.version.artifact.project
         values = regrown(CardForm(project), request.POST)
         if values is None:
@@ -235,7 +230,6 @@ class EditCard(_WritesCard):
         return self.show(form=CardForm(project, initial={**values, ADD: new}))
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Save a revision."""
         revision = save_card(
             self.version,
             {name: fields[name] for name in BY_NAME if fields.get(name)},
@@ -246,21 +240,21 @@ class EditCard(_WritesCard):
             source=self.beginning[1],
             by=self.caller,
         )
-        return f"Revision {revision.number} stands."
+        return f"Revision {revision.number} saved."
 
     def refused(self, error: DomainError | NotRecordable, form: forms.Form | None) -> HttpResponse:
-        """Let whoever met another revision look at it, and then save theirs over it all the same."""
+        """On an edit conflict, link to the other revision and let the user submit again to overwrite it."""
         if not isinstance(error, CardChanged):
             return super().refused(error, form)
         edited = number_of(self.request.POST.get("expected", ""))
         self.card = ModelCard.objects.select_related("owner").get(artifact_version=self.version)
-        typed = self.request.POST.copy()
-        typed["expected"] = str(self.card.revision)
-        again = self.form(typed)
-        again.add_error(None, error.sentence)
+        data = self.request.POST.copy()
+        data["expected"] = str(self.card.revision)
+        retry_form = self.form(data)
+        retry_form.add_error(None, error.sentence)
         compare = reverse("releases:compare-card", args=[self.version.pk])
         changed = f"{compare}?old={edited}&new={self.card.revision}" if edited else self.back()
-        return self.show(status_of(error), form=again, changed_url=changed)
+        return self.show(status_of(error), form=retry_form, changed_url=changed)
 
 
 class ImportCard(_WritesCard):
@@ -269,11 +263,9 @@ class ImportCard(_WritesCard):
     template_name = "releases/cards/import.html"
 
     def form(self, data: Any = None) -> forms.Form:
-        """Return the form with the file that was sent."""
         return ImportCardForm(data, self.request.FILES if data is not None else None)
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Take it over."""
         upload: UploadedFile[Any] = fields["file"]
         revision = import_card(
             self.version,
@@ -283,7 +275,7 @@ class ImportCard(_WritesCard):
             by=self.caller,
         )
         summary = revision.evidence.summary if revision.evidence else ""
-        return f"Revision {revision.number} stands. {summary}"
+        return f"Revision {revision.number} saved. {summary}"
 
 
 class CompareCard(CardPage):
@@ -292,7 +284,7 @@ class CompareCard(CardPage):
     template_name = "releases/cards/compare.html"
 
     def context(self) -> dict[str, Any]:
-        """Show what the one says that the other does not."""
+        """Show the differences between two revisions."""
         if self.card is None:
             raise Http404
         new = self._asked("new", self.card.revision)
@@ -310,17 +302,16 @@ class CompareCard(CardPage):
         }
 
     def _asked(self, name: str, otherwise: int) -> CardRevision:
-        found = self._numbered(number_of(self.request.GET.get(name, "")) or otherwise)
-        if found is None:
+        revision = self._numbered(number_of(self.request.GET.get(name, "")) or otherwise)
+        if revision is None:
             raise Http404
-        return found
+        return revision
 
 
 class ExportCard(CardPage):
     """``/artifact-versions/<id>/card/export.cdx.json`` and ``export.md``."""
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Return the file."""
         revision = standing(self.card)
         if revision is None:
             raise Http404
@@ -328,46 +319,47 @@ class ExportCard(CardPage):
 
 
 class CardsPage(Page):
-    """``/model-cards/``: over all projects, what is due first on top, and what has no card yet at the end."""
+    """``/model-cards/``: cards in all projects by review date, followed by versions without a card."""
 
     template_name = "releases/cards/cards.html"
 
     def context(self) -> dict[str, Any]:
-        """List them, page by page."""
-        asked = CardsFilter(self.request.GET or None)
-        chosen = asked.cleaned_data if asked.is_bound and asked.is_valid() else {}
-        of_cards = Q(card__in=self._chosen(chosen))
-        if chosen.get("state", "") in {"", NO_CARD} and chosen.get("who") != "me":
-            of_cards |= Q(pk__in=self._without(chosen))
-        rows = ArtifactVersion.objects.filter(of_cards)
+        filter_form = CardsFilter(self.request.GET or None)
+        filters = (
+            filter_form.cleaned_data if filter_form.is_bound and filter_form.is_valid() else {}
+        )
+        condition = Q(card__in=self._chosen(filters))
+        if filters.get("state", "") in {"", NO_CARD} and filters.get("who") != "me":
+            condition |= Q(pk__in=self._without(filters))
+        rows = ArtifactVersion.objects.filter(condition)
         rows = rows.select_related("artifact__project", "card__owner")
         pages = Paginator(rows.order_by("card__next_review_at", "pk"), PAGE_SIZE)
         try:
-            shown = pages.page(self.request.GET.get("page", "1"))
+            page = pages.page(self.request.GET.get("page", "1"))
         except InvalidPage:
-            shown = pages.page(1)
+            page = pages.page(1)
         return {
-            "filter": asked,
-            "rows": self._rows(list(shown)),
+            "filter": filter_form,
+            "rows": self._rows(list(page)),
             "count": pages.count,
-            "newer_url": self._page(shown.previous_page_number()) if shown.has_previous() else "",
-            "older_url": self._page(shown.next_page_number()) if shown.has_next() else "",
+            "newer_url": self._page(page.previous_page_number()) if page.has_previous() else "",
+            "older_url": self._page(page.next_page_number()) if page.has_next() else "",
         }
 
-    def _chosen(self, chosen: dict[str, Any]) -> "QuerySet[ModelCard]":
+    def _chosen(self, filters: dict[str, Any]) -> "QuerySet[ModelCard]":
         rows = ModelCard.objects.visible_to(self.caller)
-        if chosen.get("state") == NO_CARD:
+        if filters.get("state") == NO_CARD:
             return rows.none()
-        rows = rows.overdue() if chosen.get("state") == "overdue" else rows.that_matter()
-        if chosen.get("state") == "unreviewed":
+        rows = rows.overdue() if filters.get("state") == "overdue" else rows.that_matter()
+        if filters.get("state") == "unreviewed":
             rows = rows.filter(Q(reviewed_revision=None) | ~Q(reviewed_revision=F("revision")))
-        if chosen.get("state") == "sent-back":
+        if filters.get("state") == "sent-back":
             rows = rows.filter(is_sent_back=True)
-        if chosen.get("state") == "incomplete":
+        if filters.get("state") == "incomplete":
             rows = rows.filter(is_complete=False)
-        if who := chosen.get("who"):
-            rows = rows.filter(owner=self.caller if who == "me" else None)
-        if slug := chosen.get("project"):
+        if owner := filters.get("who"):
+            rows = rows.filter(owner=self.caller if owner == "me" else None)
+        if slug := filters.get("project"):
             rows = rows.filter(project__slug=slug)
         return rows
 
@@ -375,20 +367,21 @@ class CardsPage(Page):
         grants = ProjectUserObjectPermission.objects.held_by(
             self.caller, Permission.EDIT_MODEL_CARD.codename
         )
-        writes_in = set(grants.values_list("content_object_id", flat=True))
-        cards: list[ModelCard | None] = [getattr(each, "card", None) for each in versions]
+        editable_project_ids = set(grants.values_list("content_object_id", flat=True))
+        cards: list[ModelCard | None] = [getattr(version, "card", None) for version in versions]
         return [
             {
                 "version": version,
                 "card": card,
                 "badges": badges_of(card) if card else [],
-                "may_write": administers(self.caller) or version.artifact.project_id in writes_in,
+                "may_write": administers(self.caller)
+                or version.artifact.project_id in editable_project_ids,
             }
             for version, card in zip(versions, cards, strict=True)
         ]
 
-    def _without(self, chosen: dict[str, Any]) -> "QuerySet[ArtifactVersion]":
-        """Return each model's newest version and those that serve, where nobody has written a card."""
+    def _without(self, filters: dict[str, Any]) -> "QuerySet[ArtifactVersion]":
+        """Return each model's latest and deployed versions that have no card."""
         newer = ArtifactVersion.objects.filter(artifact=OuterRef("artifact"), pk__gt=OuterRef("pk"))
         rows = ArtifactVersion.objects.visible_to(self.caller).filter(
             ~Exists(newer) | serves("pk", "artifact"),
@@ -396,7 +389,7 @@ class CardsPage(Page):
             artifact__kind=ArtifactKind.MODEL,
             artifact__project__archived_at=None,
         )
-        if slug := chosen.get("project"):
+        if slug := filters.get("project"):
             rows = rows.filter(artifact__project__slug=slug)
         return rows
 
@@ -406,27 +399,27 @@ class CardsPage(Page):
         return f"?{query.urlencode()}"
 
 
-def number_of(typed: str) -> int:
-    """Return a number from an address; 0 for everything else."""
-    is_number = typed.isascii() and typed.isdecimal() and len(typed) <= len(str(LARGEST_NUMBER))
-    return min(int(typed), LARGEST_NUMBER) if is_number else 0
+def number_of(value: str) -> int:
+    """Parse a revision number from a request. Returns 0 if it is invalid."""
+    is_number = value.isascii() and value.isdecimal() and len(value) <= len(str(LARGEST_NUMBER))
+    return min(int(value), LARGEST_NUMBER) if is_number else 0
 
 
-def _initial(content: Mapping[str, Any], people: CardRevision | None) -> dict[str, Any]:
-    first: dict[str, Any] = {**typed_content(content)}
-    if people is not None:
-        first |= {"owner": people.owner_id, "risk_tier": people.risk_tier}
-    return first
+def _initial(content: Mapping[str, Any], revision: CardRevision | None) -> dict[str, Any]:
+    initial: dict[str, Any] = {**typed_content(content)}
+    if revision is not None:
+        initial |= {"owner": revision.owner_id, "risk_tier": revision.risk_tier}
+    return initial
 
 
 def _begun_in_words(content: dict[str, Any], before: CardRevision | None) -> str:
     if before is not None:
         return (
-            f"It begins with the words of the card of {before.card.artifact_version}, and with data and "
-            "metrics of this version. Nothing is saved yet."
+            f"Prefilled with the text of the card for {before.card.artifact_version} and this "
+            "version's datasets and metrics. Not saved yet."
         )
     if content:
-        return "It begins with what MLflow says of this version. Nothing is saved yet."
+        return "Prefilled with this version's MLflow metadata. Not saved yet."
     return ""
 
 

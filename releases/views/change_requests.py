@@ -1,4 +1,4 @@
-"""Lists of change requests, and the form that opens one."""
+"""Pages that list and submit change requests."""
 
 from datetime import datetime
 from typing import Any
@@ -27,10 +27,10 @@ from releases.states import UNDER_WAY
 
 PAGE_SIZE = 25
 MOST_RELEASES = 50
-"""Releases to choose from; older ones have the button on their own page."""
+"""Releases listed in the form. Older releases are submitted from their own page."""
 
 LONGEST_KEY = 18
-"""Digits of a row's number."""
+"""The maximum number of digits in a primary key."""
 
 
 class ChangeRequestsPage(ProjectPage):
@@ -40,21 +40,22 @@ class ChangeRequestsPage(ProjectPage):
     tab = "releases:change-requests"
 
     def context(self) -> dict[str, Any]:
-        """List them, newest first."""
         environments = list(self.project.environments.order_by("position"))
-        asked = RequestFilter(self.request.GET or None, environments=environments)
+        filter_form = RequestFilter(self.request.GET or None, environments=environments)
         requests = ChangeRequest.objects.filter(project=self.project)
         return {
             **super().context(),
-            **listed(self, requests, asked),
+            **listed(self, requests, filter_form),
             "may_submit": self.permissions.anywhere(Permission.SUBMIT_CHANGE),
         }
 
 
-def listed(page: Page, requests: "QuerySet[ChangeRequest]", asked: RequestFilter) -> dict[str, Any]:
-    """Return one page of a list of change requests, with its filter."""
-    shown: Slice[Any] = slice_of(
-        _matching(requests, asked),
+def listed(
+    page: Page, requests: "QuerySet[ChangeRequest]", filter_form: RequestFilter
+) -> dict[str, Any]:
+    """Return the template context for one page of a filtered change request list."""
+    result_page: Slice[Any] = slice_of(
+        _matching(requests, filter_form),
         page.request,
         key="number",
         descending=True,
@@ -62,19 +63,19 @@ def listed(page: Page, requests: "QuerySet[ChangeRequest]", asked: RequestFilter
         read=rows.listed,
     )
     return {
-        "shown": shown,
-        "requests": [row_of(each, ask=held_up_by(each), with_risk=False) for each in shown.rows],
-        "filter": asked,
+        "shown": result_page,
+        "requests": [row_of(row, ask=held_up_by(row), with_risk=False) for row in result_page.rows],
+        "filter": filter_form,
         "reset_url": page.request.path,
     }
 
 
 def _matching(
-    requests: "QuerySet[ChangeRequest]", asked: RequestFilter
+    requests: "QuerySet[ChangeRequest]", filter_form: RequestFilter
 ) -> "QuerySet[ChangeRequest]":
-    if not asked.is_bound or not asked.is_valid():
+    if not filter_form.is_bound or not filter_form.is_valid():
         return requests
-    state, environment = asked.cleaned_data["state"], asked.cleaned_data["environment"]
+    state, environment = filter_form.cleaned_data["state"], filter_form.cleaned_data["environment"]
     if state == "open":
         requests = requests.filter(state__in=UNDER_WAY)
     elif state:
@@ -91,46 +92,51 @@ class NewChangeRequest(FormPage, ProjectPage):
 
     @cached_property
     def environments(self) -> list[Environment]:
-        """Those to which this account may ask for changes."""
+        """The environments for which the user can submit changes."""
         path = list(self.project.environments.in_use().order_by("position"))
-        allowed = [each for each in path if self.permissions.may(Permission.SUBMIT_CHANGE, each.pk)]
+        allowed = [
+            environment
+            for environment in path
+            if self.permissions.may(Permission.SUBMIT_CHANGE, environment.pk)
+        ]
         if path and not allowed:
             require(Permission.SUBMIT_CHANGE, self.caller, path[0])
         return allowed
 
     @cached_property
     def releases(self) -> list[Release]:
-        """The newest ones, and the one that a link named."""
+        """The latest releases, plus the one named in the request."""
         newest = list(self.project.releases.order_by("-id")[:MOST_RELEASES])
-        named = _key(self._wish.get("release") or self.request.POST.get("release"))
-        if named is not None and named not in {each.pk for each in newest}:
-            newest += self.project.releases.filter(pk=named)
+        release_id = _key(self._wish.get("release") or self.request.POST.get("release"))
+        if release_id is not None and release_id not in {release.pk for release in newest}:
+            newest += self.project.releases.filter(pk=release_id)
         return newest
 
     @cached_property
     def _wish(self) -> dict[str, Any]:
-        """Return what a link asked the form to begin with."""
-        asked = self.request.GET
-        again = _key(asked.get("again"))
-        if again is not None:
-            before = ChangeRequest.objects.filter(project=self.project, number=again).first()
-            if before is not None:
+        """The form's initial values from the query string."""
+        params = self.request.GET
+        previous_number = _key(params.get("again"))
+        if previous_number is not None:
+            previous = ChangeRequest.objects.filter(
+                project=self.project, number=previous_number
+            ).first()
+            if previous is not None:
                 return {
-                    "release": before.release_id,
-                    "environment": before.environment_id,
-                    **_asked_again(before),
+                    "release": previous.release_id,
+                    "environment": previous.environment_id,
+                    **_asked_again(previous),
                 }
         names = ("release", "environment", *ChangeRequest.ASKED)
-        return {name: asked[name] for name in names if asked.get(name)}
+        return {name: params[name] for name in names if params.get(name)}
 
     def form(self, data: Any = None) -> NewRequestForm:
-        """Return the form with what there is to choose from."""
         return NewRequestForm(
             data, releases=self.releases, environments=self.environments, initial=self._wish
         )
 
     def context(self) -> dict[str, Any]:
-        """Show the form, or what has to be there first."""
+        """Show the form, or the prerequisites that are missing."""
         return {
             **super().context(),
             "releases": self.releases,
@@ -140,36 +146,47 @@ class NewChangeRequest(FormPage, ProjectPage):
         }
 
     def _holds(self) -> list[str]:
-        """Return what would keep a planned change from beginning now; one query."""
+        """Describe the restrictions that would block a promotion now, in one query."""
         now = timezone.now()
         calendars = calendars_of(self.environments, at=now).values()
-        return [hold.sentence for calendar in calendars for hold in of_calendar(calendar, now)]
+        return [
+            blocker.sentence for calendar in calendars for blocker in of_calendar(calendar, now)
+        ]
 
     def act(self, fields: dict[str, Any]) -> HttpResponse:
-        """Open it and go there."""
-        release = next((each for each in self.releases if each.pk == fields["release"]), None)
-        environment = next(
-            (each for each in self.environments if each.pk == fields["environment"]), None
+        """Submit the change request and redirect to it."""
+        release = next(
+            (release for release in self.releases if release.pk == fields["release"]), None
         )
-        if release is None or environment is None:  # a choice that went while the form was open
-            raise InvalidInput("This release or environment is not here any more. Choose again.")
-        made = submit(
+        environment = next(
+            (
+                environment
+                for environment in self.environments
+                if environment.pk == fields["environment"]
+            ),
+            None,
+        )
+        if release is None or environment is None:  # removed while the form was open
+            raise InvalidInput(
+                "The selected release or environment is no longer available. Select another one."
+            )
+        change_request = submit(
             release,
             environment,
             when=NEXT_WINDOW if fields["next_window"] else "",
             by=self.caller,
             **{name: fields[name] for name in ChangeRequest.ASKED},
         )
-        return redirect("portal:change-request", made.number)
+        return redirect("portal:change-request", change_request.number)
 
 
-def _asked_again(before: ChangeRequest) -> dict[str, Any]:
-    """Return what the requester filled in, without the times: they have passed, or were for then."""
-    asked = {name: getattr(before, name) for name in ChangeRequest.ASKED}
-    return {name: value for name, value in asked.items() if not isinstance(value, datetime)}
+def _asked_again(previous: ChangeRequest) -> dict[str, Any]:
+    """Return the values to reuse from an earlier request, omitting times because they are outdated."""
+    values = {name: getattr(previous, name) for name in ChangeRequest.ASKED}
+    return {name: value for name, value in values.items() if not isinstance(value, datetime)}
 
 
-def _key(typed: object) -> int | None:
-    """Return the number of a row that a link or a form named, if it is one."""
-    words = str(typed or "")
-    return int(words) if words.isdecimal() and len(words) <= LONGEST_KEY else None
+def _key(value: object) -> int | None:
+    """Parse a primary key from a link or form. Returns None if it is invalid."""
+    text = str(value or "")
+    return int(text) if text.isdecimal() and len(text) <= LONGEST_KEY else None

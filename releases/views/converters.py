@@ -1,4 +1,4 @@
-"""Parts of addresses; what none can be is 404, not an error."""
+"""URL path converters. Values that cannot be valid result in 404 instead of a server error."""
 
 from django.urls.converters import StringConverter
 
@@ -10,14 +10,12 @@ class ReleaseVersionConverter(StringConverter):
 
 
 class ChangeRequestConverter:
-    """A change request's number, with or without its letters: ``CR-12`` and ``12`` are the same."""
+    """A change request number, written as ``CR-12`` or ``12``."""
 
     regex = r"(?:[Cc][Rr]-)?[0-9]{1,18}"
 
     def to_python(self, value: str) -> int:
-        """Return the number."""
         return int(value.rpartition("-")[2])
 
     def to_url(self, value: int) -> str:
-        """Return what people quote."""
         return f"CR-{value}"

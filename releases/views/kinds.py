@@ -1,4 +1,4 @@
-"""Kinds of evidence: which there are, what gates can read of each, and how one is made."""
+"""Pages that list evidence kinds with their facts and define custom kinds."""
 
 from http import HTTPStatus
 from typing import Any
@@ -23,7 +23,6 @@ class KindsPage(Page):
     template_name = "releases/kinds/kinds.html"
 
     def context(self) -> dict[str, Any]:
-        """List them with their facts."""
         return {
             "kinds": [
                 {
@@ -40,37 +39,37 @@ class KindsPage(Page):
 
 
 class EditKind(FormPage):
-    """``/evidence-kinds/-/new/`` and ``/evidence-kinds/<name>/``: tried before it is saved."""
+    """``/evidence-kinds/-/new/`` and ``/evidence-kinds/<name>/``: test and save a custom kind."""
 
     template_name = "releases/kinds/edit.html"
     form_class = KindForm
 
     def form(self, data: Any = None) -> forms.Form:
-        """Begin with the newest version, or with one to start from."""
+        """Prefill the form with the latest version or a sample definition."""
         newest = self._newest()
         definition = newest.definition if newest else STARTING_DEFINITION
         example = newest.examples[0]["text"] if newest else written(STARTING_EXAMPLE)
         return KindForm(data, initial={"definition": written(definition), "example": example})
 
     def _newest(self) -> CustomKind | None:
-        """Return the version to go on from; None for a new kind, 404 for one that nobody made here."""
+        """Return the latest version, or None for a new kind. Raises 404 if the kind is not custom."""
         if "name" not in self.kwargs:
             return None
-        found = CustomKind.objects.filter(name=self.kwargs["name"]).order_by("-version").first()
-        if found is None:
-            raise Http404("No such kind was made here.")
-        return found
+        latest = CustomKind.objects.filter(name=self.kwargs["name"]).order_by("-version").first()
+        if latest is None:
+            raise Http404("Custom evidence kind not found.")
+        return latest
 
     def context(self) -> dict[str, Any]:
-        """Refuse the form to those who may not use it."""
+        """Check the permission before showing the form."""
         require_portal(PortalPermission.EDIT_POLICIES, self.caller)
         return {
-            "crumbs": [("Kinds of evidence", reverse("releases:kinds"))],
+            "crumbs": [("Evidence kinds", reverse("releases:kinds"))],
             "newest": self._newest(),
         }
 
     def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Save it; or only try it, and show what it reads."""
+        """Save the kind, or test it and show the extracted facts."""
         if "try" not in request.POST:
             return super().post(request, **kwargs)
         require_portal(PortalPermission.EDIT_POLICIES, self.caller)
@@ -85,10 +84,8 @@ class EditKind(FormPage):
         return self.show(form=form, tried=parsed, facts=parsed.facts.items())
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Save it."""
-        made = save_kind(fields["definition"], examples=[fields["example"]], by=self.caller)
-        return f"{made} is saved. Reports may be sent as {made.name}, and gates may read it."
+        kind = save_kind(fields["definition"], examples=[fields["example"]], by=self.caller)
+        return f"{kind} saved. You can now upload {kind.name} reports and use them in gates."
 
     def back(self) -> str:
-        """Go to the list."""
         return reverse("releases:kinds")

@@ -1,4 +1,4 @@
-"""Calendars of other programs: freezes taken from a file, and an address that shows ours in theirs."""
+"""Pages that import freezes from iCalendar files and publish the calendar as a feed."""
 
 from typing import Any
 
@@ -27,24 +27,23 @@ class ImportFreezes(FormPage):
     template_name = "catalog/project_form.html"
 
     def form(self, data: Any = None) -> ImportForm:
-        """Ask for a file, and where the freezes are to hold."""
-        may = set_by(self.caller)
+        access = set_by(self.caller)
         files = self.request.FILES if data is not None else None
-        return ImportForm(data, files, projects=may.projects, everywhere=may.everywhere)
+        return ImportForm(data, files, projects=access.projects, everywhere=access.everywhere)
 
     def context(self) -> dict[str, Any]:
-        """Refuse those who may set none before they have chosen anything."""
+        """Check the permission before showing the form."""
         set_by(self.caller).require_anything()
         return {
             "crumbs": [("Calendar", reverse("releases:calendar"))],
-            "title": "Freezes from another calendar",
-            "lead": "Such as the holidays, or when the books are closed.",
-            "submit_label": "Take them",
+            "title": "Import freezes",
+            "lead": "Create freezes from an iCalendar file, such as holidays or financial close periods.",
+            "submit_label": "Import freezes",
             "cancel_url": reverse("releases:calendar"),
         }
 
     def act(self, fields: dict[str, Any]) -> HttpResponse:
-        """Import the file, and show what became of each event."""
+        """Import the file and show the result for each event."""
         file = fields.pop("file")
         result = import_freezes(
             file.read(LARGEST + 1),
@@ -62,22 +61,19 @@ class ImportFreezes(FormPage):
         return render(self.request, "releases/calendar/import_result.html", context)
 
     def back(self) -> str:
-        """Return the calendar."""
         return reverse("releases:calendar")
 
 
 class AddressPage(Page):
-    """``/calendar/address/``: the calendar in somebody's own program."""
+    """``/calendar/address/``: manage the user's calendar feed URL."""
 
     template_name = "releases/calendar/address.html"
 
     def context(self) -> dict[str, Any]:
-        """Say whether there is an address."""
-        mine = CalendarAddress.objects.filter(person=self.caller, revoked_at=None)
-        return {"crumbs": [("Calendar", reverse("releases:calendar"))], "address": mine.first()}
+        feeds = CalendarAddress.objects.filter(person=self.caller, revoked_at=None)
+        return {"crumbs": [("Calendar", reverse("releases:calendar"))], "address": feeds.first()}
 
     def back(self) -> str:
-        """Return the page's own address."""
         return reverse("releases:calendar-address")
 
 
@@ -85,7 +81,7 @@ class MakeAddress(PageAction, AddressPage):
     """``/calendar/address/new/``."""
 
     def act(self, fields: dict[str, Any]) -> HttpResponse:
-        """Make it, and show it this once."""
+        """Create the feed URL and show it once."""
         secret = make_calendar_address(by=self.caller)
         url = self.request.build_absolute_uri(reverse("releases:calendar-file", args=[secret]))
         return self.show(url=url)
@@ -95,16 +91,15 @@ class RevokeAddress(PageAction, AddressPage):
     """``/calendar/address/revoke/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Revoke it."""
         revoke_calendar_address(by=self.caller)
-        return "The address is revoked. Programs that read it find nothing any more."
+        return "Calendar feed URL revoked. Calendar apps can no longer use it."
 
 
 def calendar_at(_request: HttpRequest, secret: str) -> HttpResponse:
-    """Answer a calendar program: ``/calendar/<secret>.ics``; the address is the permission."""
-    reader = reader_at(secret)
-    if reader is None:
-        raise Http404("There is no such calendar.")
-    answer = HttpResponse(calendar_file(reader), content_type=CONTENT_TYPE)
-    answer["Cache-Control"] = "private, max-age=300"
-    return answer
+    """Serve ``/calendar/<secret>.ics``. The secret in the URL is the only credential."""
+    user = reader_at(secret)
+    if user is None:
+        raise Http404("Calendar feed not found.")
+    response = HttpResponse(calendar_file(user), content_type=CONTENT_TYPE)
+    response["Cache-Control"] = "private, max-age=300"
+    return response

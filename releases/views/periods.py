@@ -1,4 +1,4 @@
-"""The pages of freezes and change windows: set, read, change and lift one."""
+"""Pages that create, show, edit and remove freezes and change windows."""
 
 from datetime import timedelta
 from typing import Any, ClassVar, Final
@@ -34,13 +34,12 @@ class NewPeriod(FormPage):
 
     @cached_property
     def settable(self) -> Settable:
-        """For what whoever looks may set one."""
-        found = set_by(self.caller)
-        found.require_anything()
-        return found
+        """The user's calendar permissions. Raises if the user cannot manage any calendar."""
+        access = set_by(self.caller)
+        access.require_anything()
+        return access
 
     def form(self, data: Any = None) -> PeriodForm:
-        """Begin now, for a day."""
         return PeriodForm(
             data,
             kind=self.kind,
@@ -50,17 +49,16 @@ class NewPeriod(FormPage):
         )
 
     def first_values(self) -> dict[str, Any]:
-        """Return what the form begins with."""
-        named = self.request.GET.get("project")
-        chosen = self.settable.projects.filter(slug=named) if named else ()
+        slug = self.request.GET.get("project")
+        projects = self.settable.projects.filter(slug=slug) if slug else ()
         return {
             **first_values(on=day_asked(self.request)),
-            "projects": [project.pk for project in chosen],
+            "projects": [project.pk for project in projects],
             **({"tiers": tiers} if (tiers := self.request.GET.getlist("tier")) else {}),
         }
 
     def context(self) -> dict[str, Any]:
-        """Refuse those who may set none before they have typed anything."""
+        """Check the permission before showing the form."""
         _ = self.settable
         return {
             "crumbs": [("Calendar", reverse("releases:calendar"))],
@@ -69,21 +67,24 @@ class NewPeriod(FormPage):
         }
 
     def act(self, fields: dict[str, Any]) -> str | HttpResponse:
-        """Set it, and go there."""
+        """Create the period and redirect to it."""
         return redirect("releases:period", set_period(self.kind, **fields, by=self.caller).pk)
 
 
 _WORDS: Final = {
     PeriodKind.FREEZE: {
-        "title": "Freeze",
-        "lead": "No change begins there while it lasts. What waits goes on by itself afterwards.",
-        "submit_label": "Freeze",
+        "title": "New freeze",
+        "lead": "No deployments start during a freeze. Waiting changes continue automatically when it ends.",
+        "submit_label": "Create freeze",
     },
     PeriodKind.WINDOW: {
         "title": "New change window",
-        "lead": "Planned changes begin there in its change windows only. Rollbacks and emergency changes do "
-        "not wait for one. When the last window is over, nothing begins until you set another or lift it.",
-        "submit_label": "Set the change window",
+        "lead": (
+            "Planned changes start only during a change window. Rollbacks and emergency changes "
+            "are exempt. After the last occurrence, planned changes stay blocked until you add "
+            "another window or remove this one."
+        ),
+        "submit_label": "Create change window",
     },
 }
 
@@ -107,40 +108,41 @@ class PeriodPage(Page):
 
     @cached_property
     def period(self) -> Period:
-        """The freeze or change window of the address."""
-        found = Period.objects.as_seen_by(self.caller).filter(pk=self.kwargs["pk"]).first()
-        if found is None:
-            raise Http404("There is no such freeze or change window.")
-        return found
+        period = Period.objects.as_seen_by(self.caller).filter(pk=self.kwargs["pk"]).first()
+        if period is None:
+            raise Http404("Freeze or change window not found.")
+        return period
 
     def back(self) -> str:
-        """Return the page's own address."""
         return reverse("releases:period", args=[self.period.pk])
 
     def context(self) -> dict[str, Any]:
-        """Show it, what comes of it, and what waits for it."""
+        """Show the period, its upcoming occurrences and the requests that it blocks."""
         period, now = self.period, timezone.now()
-        may = period.lifted_at is None and set_by(self.caller).may(period)
+        can_edit = period.lifted_at is None and set_by(self.caller).may(period)
         waiting = ChangeRequest.objects.visible_to(self.caller).filter(
             period.concerned, state=ChangeRequestState.SCHEDULED
         )
         if period.over_at and period.kind == PeriodKind.FREEZE:
-            # What begins later does not wait for it. It does wait for a new change window.
+            # Requests scheduled after a freeze do not wait for it. They do wait for a new change
+            # window.
             waiting = waiting.exclude(not_before__gte=period.over_at)
         return {
             "crumbs": [("Calendar", reverse("releases:calendar"))],
             "period": period,
             "coming": times_of(period, now, now + timedelta(days=400))[:COMING],
             "waiting": [
-                row_of(each, ask=held_up_by(each))
-                for each in waiting.select_related(*SHOWN_WITH).order_by("-number")[:WAITING]
+                row_of(change_request, ask=held_up_by(change_request))
+                for change_request in waiting.select_related(*SHOWN_WITH).order_by("-number")[
+                    :WAITING
+                ]
             ],
-            "may_change": may,
-            "form": self.lift_form() if may else None,
+            "may_change": can_edit,
+            "form": self.lift_form() if can_edit else None,
         }
 
     def lift_form(self, data: Any = None) -> LiftPeriodForm:
-        """Ask why, and whether what came with it is lifted as well."""
+        """Return the removal form, which can also remove freezes from the same import."""
         return LiftPeriodForm(data, others=Period.objects.taken_beside(self.period).count())
 
 
@@ -150,47 +152,45 @@ class ChangePeriod(FormPage, PeriodPage):
     template_name = "catalog/project_form.html"
 
     def form(self, data: Any = None) -> PeriodForm:
-        """Begin with what is there."""
-        may = set_by(self.caller)
+        access = set_by(self.caller)
         return PeriodForm(
-            data, kind=self.period.kind, projects=may.projects, everywhere=may.everywhere,
+            data, kind=self.period.kind, projects=access.projects, everywhere=access.everywhere,
             initial=first_values(self.period),
         )  # fmt: skip
 
     def context(self) -> dict[str, Any]:
-        """Refuse those who may not change it before they have typed anything."""
+        """Check the permission before showing the form."""
         if not set_by(self.caller).may(self.period):
-            raise NotPermitted("You may not change this: it is set by those who may set it.")
+            raise NotPermitted(
+                "You do not have permission to edit this freeze or change window. You must be "
+                "able to manage the calendar of every project that it applies to."
+            )
         return {
             "crumbs": [("Calendar", reverse("releases:calendar")), (str(self.period), self.back())],
-            "title": f"Change the {self.period}",
-            "lead": "The log keeps what it was before.",
+            "title": f"Edit {self.period}",
+            "lead": "The previous values remain in the audit log.",
             "submit_label": "Save",
             "cancel_url": self.back(),
         }
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Change it."""
         if fields["starts_at"] is None:
             del fields["starts_at"]
         change_period(self.period, **fields, by=self.caller)
-        return "It is saved."
+        return "Changes saved."
 
 
 class LiftPeriod(PageAction, PeriodPage):
     """``/calendar/<id>/lift/``."""
 
     def form(self, data: Any = None) -> LiftPeriodForm:
-        """Return the one of the page."""
         return self.lift_form(data)
 
     def post(self, request: Any, **kwargs: Any) -> HttpResponse:
-        """Lift it."""
-        _ = self.period  # 404 before anything else
+        _ = self.period  # raise 404 before validating the form
         return super().post(request, **kwargs)
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Call the action."""
         lift_period(self.period, **fields, by=self.caller)
-        which = "They are" if fields.get("together") else "It is"
-        return f"{which} lifted. What waited goes on."
+        subject = "Imported freezes" if fields.get("together") else self.period.get_kind_display()
+        return f"{subject} removed. Waiting changes can now continue."

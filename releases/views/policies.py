@@ -1,4 +1,4 @@
-"""Policies: what must hold and who signs, in versions that never change once they are published."""
+"""Pages that list, compare, publish and activate policies. Published versions are immutable."""
 
 import difflib
 from collections import defaultdict
@@ -48,7 +48,7 @@ from releases.policy_document.in_words import (
 )
 
 MOST_PLACES = 200
-"""Environments named at one policy."""
+"""The maximum number of environments listed per policy."""
 
 VERSIONS_BESIDE = 20
 
@@ -59,7 +59,7 @@ class PoliciesPage(Page):
     template_name = "releases/policies/policies.html"
 
     def context(self) -> dict[str, Any]:
-        """List the policies with their newest version, and where each is in force."""
+        """List the policies with their latest version and the environments where they are active."""
         newest = PolicyVersion.objects.filter(policy=OuterRef("pk")).order_by("-number")[:1]
         policies = slice_of(
             Policy.objects.annotate(
@@ -69,65 +69,62 @@ class PoliciesPage(Page):
             self.request,
             key="name",
         )
-        places = self._places(policies.rows)
+        activations_by_policy = self._places(policies.rows)
         baselines = {row.policy_id: row for row in BaselineVisibility(self.caller).baselines()}
         return {
             "policies": policies,
             "rows": [
-                (policy, places[policy.pk], baselines.get(policy.pk)) for policy in policies.rows
+                (policy, activations_by_policy[policy.pk], baselines.get(policy.pk))
+                for policy in policies.rows
             ],
             "may_edit": allowed_portal(self.caller, PortalPermission.EDIT_POLICIES),
         }
 
     def _places(self, policies: Sequence[Policy]) -> dict[int, list[PolicyActivation]]:
-        in_force = activations_seen(self).filter(policy_version__policy__in=policies)
-        places: dict[int, list[PolicyActivation]] = defaultdict(list)
-        for activation in in_force[: MOST_PLACES * len(policies)]:
-            places[activation.policy_version.policy_id].append(activation)
-        return places
+        activations = activations_seen(self).filter(policy_version__policy__in=policies)
+        activations_by_policy: dict[int, list[PolicyActivation]] = defaultdict(list)
+        for activation in activations[: MOST_PLACES * len(policies)]:
+            activations_by_policy[activation.policy_version.policy_id].append(activation)
+        return activations_by_policy
 
 
 class PolicyPage(Page):
-    """``/policies/<name>/``: the newest version, and the others beside it."""
+    """``/policies/<name>/``: the latest version, with a list of the others."""
 
     template_name = "releases/policies/policy.html"
 
     @cached_property
     def policy(self) -> Policy:
-        """The policy that the address names."""
         return get_object_or_404(Policy, name=self.kwargs["name"])
 
     @cached_property
     def version(self) -> PolicyVersion | None:
-        """The version that is read; None while there is none."""
+        """The version to show, or None if the policy has no versions."""
         return self.versions.order_by("-number").first()
 
     @property
     def versions(self) -> QuerySet[PolicyVersion]:
-        """All versions of the policy."""
-        found = PolicyVersion.objects.filter(policy=self.policy)
-        return found.select_related("policy", "created_by", "published_by")
+        versions = PolicyVersion.objects.filter(policy=self.policy)
+        return versions.select_related("policy", "created_by", "published_by")
 
     def may_edit(self) -> bool:
-        """Return whether whoever looks writes policies."""
         return allowed_portal(self.caller, PortalPermission.EDIT_POLICIES)
 
     def back(self) -> str:
-        """Return the address of this page."""
         return reverse("releases:policy", args=[self.policy.name])
 
     def offered(self) -> QuerySet[Environment]:
-        """Return where whoever looks may choose the policy."""
+        """Return the environments in which the user can activate policies."""
         if administers(self.caller):
             return Environment.objects.in_use()
         permitted = environment_ids_with(self.caller, Permission.ACTIVATE_POLICY)
         return Environment.objects.filter(pk__in=permitted)
 
     def context(self) -> dict[str, Any]:
-        """Show one version in words and as JSON, and what can be done with it."""
+        """Show one version as a summary and as JSON, with the available actions."""
         version = self.version
         published = version is not None and version.state == PolicyVersion.State.PUBLISHED
-        in_force = activations_seen(self).filter(policy_version__policy=self.policy)
+        activations = activations_seen(self).filter(policy_version__policy=self.policy)
         return {
             "crumbs": [("Policies", reverse("releases:policies"))],
             "policy": self.policy,
@@ -141,7 +138,7 @@ class PolicyPage(Page):
                 descending=True,
                 size=VERSIONS_BESIDE,
             ),
-            "in_force": in_force[:MOST_PLACES],
+            "in_force": activations[:MOST_PLACES],
             "baseline": BaselineVisibility(self.caller)
             .baselines()
             .filter(policy=self.policy)
@@ -153,7 +150,7 @@ class PolicyPage(Page):
         }
 
     def activate_form(self, data: Any = None) -> ActivateForm:
-        """Return the form that puts the version in force."""
+        """Return the form that activates the version."""
         visible = Environment.objects.visible_to(self.caller)
         return ActivateForm(data, visible=visible, offered=self.offered())
 
@@ -163,11 +160,9 @@ class PolicyVersionPage(PolicyPage):
 
     @cached_property
     def version(self) -> PolicyVersion:
-        """The version that the address names."""
         return get_object_or_404(self.versions, number=self.kwargs["number"])
 
     def back(self) -> str:
-        """Return the address of this page."""
         return reverse("releases:policy-version", args=[self.policy.name, self.version.number])
 
 
@@ -175,10 +170,10 @@ class PublishPolicy(PageAction, PolicyVersionPage):
     """``/policies/<name>/versions/<number>/publish/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Publish the draft."""
         self.version = publish_policy(self.version, by=self.caller)
         return (
-            f"{self.version} is published and never changes. Put it in force where it is to hold."
+            f"{self.version} is published and can no longer be edited. Activate it in an "
+            "environment to apply it."
         )
 
 
@@ -189,14 +184,12 @@ class ActivatePolicy(PageAction, PolicyVersionPage):
     form_name = "activate_form"
 
     def form(self, data: Any = None) -> forms.Form:
-        """Return the form with the environments where one may."""
         return self.activate_form(data)
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Put the version in force."""
         environment: Environment = fields["environment"]
         activate_policy(environment, self.version, by=self.caller)
-        return f"{self.version} is in force in {environment.project.name} {environment.name}."
+        return f"{self.version} is now active in {environment.project.name} {environment.name}."
 
 
 class ChoosePolicy(FormPage, EnvironmentPart):
@@ -205,31 +198,32 @@ class ChoosePolicy(FormPage, EnvironmentPart):
     template_name = "catalog/project_form.html"
 
     def form(self, data: Any = None) -> forms.Form:
-        """Offer the newest published version of each policy."""
+        """List the latest published version of each policy."""
         offered = PolicyVersion.objects.offered().order_by("policy__title")
         return ChoosePolicyForm(data, offered=offered)
 
     def context(self) -> dict[str, Any]:
-        """Show the form to those who may choose."""
+        """Check the permission before showing the form."""
         check_in_use(self.environment)
         if not self.permissions.may(Permission.ACTIVATE_POLICY, self.environment.pk):
             require(Permission.ACTIVATE_POLICY, self.caller, self.environment)
         return {
             **super().context(),
-            "title": f"The policy of {self.environment.name}",
-            "lead": "What must hold there and who signs. Open change requests are checked anew at once.",
-            "submit_label": "Put in force",
+            "title": f"Policy for {self.environment.name}",
+            "lead": (
+                "The policy defines the environment's gates and required approvals. Open change "
+                "requests are re-evaluated immediately."
+            ),
+            "submit_label": "Activate",
             "cancel_url": self.environment_url,
         }
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Put it in force."""
         version: PolicyVersion = fields["policy_version"]
         activate_policy(self.environment, version, by=self.caller)
-        return f"{version.policy.title}, version {version.number}, is in force."
+        return f"{version.policy.title}, version {version.number}, is now active."
 
     def back(self) -> str:
-        """Return the environment's page."""
         return self.environment_url
 
 
@@ -239,13 +233,15 @@ class ComparePolicyPage(PolicyPage):
     template_name = "releases/policies/policy_compare.html"
 
     def context(self) -> dict[str, Any]:
-        """Show what changed, in words and line by line."""
-        asked = CompareForm(self.request.GET)
-        if not asked.is_valid():
+        """Show the changes as a summary and as a line diff."""
+        form = CompareForm(self.request.GET)
+        if not form.is_valid():
             raise Http404
-        numbers = asked.cleaned_data
-        found = {one.number: one for one in self.versions.filter(number__in=numbers.values())}
-        old, new = found.get(numbers["old"]), found.get(numbers["new"])
+        numbers = form.cleaned_data
+        versions = {
+            version.number: version for version in self.versions.filter(number__in=numbers.values())
+        }
+        old, new = versions.get(numbers["old"]), versions.get(numbers["new"])
         if old is None or new is None:
             raise Http404
         changes = difference(
@@ -259,14 +255,14 @@ class ComparePolicyPage(PolicyPage):
             "policy": self.policy,
             "old": old,
             "new": new,
-            "changes": [one for one in changes if one.change != "unchanged"],
-            "unchanged": [one for one in changes if one.change == "unchanged"],
+            "changes": [change for change in changes if change.change != "unchanged"],
+            "unchanged": [change for change in changes if change.change == "unchanged"],
             "lines": _lines(old, new),
         }
 
 
 def activations_seen(page: Page) -> QuerySet[PolicyActivation]:
-    """Return what is in force in the environments that whoever looks may see."""
+    """Return the current activations in the environments that the user can view."""
     return (
         PolicyActivation.objects.filter(ended_at=None)
         .filter(environment__in=Environment.objects.visible_to(page.caller))
@@ -277,7 +273,7 @@ def activations_seen(page: Page) -> QuerySet[PolicyActivation]:
 
 
 def reading_of(version: PolicyVersion) -> dict[str, Any]:
-    """Return the version's document in words and as JSON."""
+    """Return the version's document as descriptions and as JSON."""
     policy = Document.from_document(version.document)
     return {
         "description": policy.description,

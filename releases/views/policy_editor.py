@@ -1,4 +1,4 @@
-"""Write a policy: a new one, or the draft of its next version."""
+"""Pages that create a policy and edit the draft of its next version."""
 
 import json
 from http import HTTPStatus
@@ -55,21 +55,20 @@ class NewPolicyPage(FormPage):
     form_class = NewPolicyForm
 
     def context(self) -> dict[str, Any]:
-        """Refuse the form to those who may not use it."""
+        """Check the permission before showing the form."""
         require_portal(PortalPermission.EDIT_POLICIES, self.caller)
         return {"crumbs": [("Policies", reverse("releases:policies"))]}
 
     def act(self, fields: dict[str, Any]) -> str | HttpResponse:
-        """Create the policy."""
         self.begins_with = fields.pop("begins_with")
         self.created = create_policy(**fields, by=self.caller)
-        return f"{self.created.title} is there. Write its first version now."
+        return f"{self.created.title} created. Write its first version below."
 
     def back(self) -> str:
-        """Go on to its first version."""
+        """Redirect to the editor for the first version."""
         page = reverse("releases:edit-policy", args=[self.created.name])
-        wish = urlencode({"begins_with": self.begins_with})
-        return f"{page}?{wish}" if self.begins_with else page
+        query = urlencode({"begins_with": self.begins_with})
+        return f"{page}?{query}" if self.begins_with else page
 
 
 class EditPolicyPage(FormPage, PolicyPage):
@@ -79,7 +78,7 @@ class EditPolicyPage(FormPage, PolicyPage):
     form_class = DocumentForm
 
     def form(self, data: Any = None) -> forms.Form:
-        """Begin with the newest version, or with one to start from."""
+        """Prefill the form with the latest version, a template or the sample policy."""
         preset = known_presets().get(self.request.GET.get("begins_with", ""))
         if self.version is None and preset:
             document = pretty(preset["document"])
@@ -90,7 +89,7 @@ class EditPolicyPage(FormPage, PolicyPage):
         return DocumentForm(data, initial={"document": document})
 
     def context(self) -> dict[str, Any]:
-        """Refuse the form to those who may not use it."""
+        """Check the permission before showing the form."""
         require_portal(PortalPermission.EDIT_POLICIES, self.caller)
         newest = self.version
         is_draft = newest is not None and newest.state == PolicyVersion.State.DRAFT
@@ -113,84 +112,91 @@ class EditPolicyPage(FormPage, PolicyPage):
         }
 
     def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Save the document; or check it, or add or take out what was picked, and show it unsaved."""
-        picked = request.POST
-        if not {"add", "remove", "toggle_ci", "check"} & picked.keys():
+        """Save the document, or validate or modify it and show the result without saving."""
+        data = request.POST
+        if not {"add", "remove", "toggle_ci", "check"} & data.keys():
             return super().post(request, **kwargs)
         form = self.form(request.POST)
-        if "check" in picked:
+        if "check" in data:
             return self.show(form=form, is_checked=True)
         if not form.is_valid():
             return self.show(HTTPStatus.UNPROCESSABLE_ENTITY, form=form)
         document = form.cleaned_data["document"]
         try:
-            if "add" in picked:
-                if picked["add"] == "signers":
-                    document, wanted = with_signers(document, picked.dict())
+            if "add" in data:
+                if data["add"] == "signers":
+                    document, description = with_signers(document, data.dict())
                 else:
-                    document, wanted = with_preset(document, picked["add"], picked.dict())
-                said = f"One more rule: {wanted}. Nothing is saved yet."
-            elif "toggle_ci" in picked:
-                document, wanted = toggle_require_ci(document, picked["toggle_ci"])
-                said = f"{wanted} Nothing is saved yet."
+                    document, description = with_preset(document, data["add"], data.dict())
+                message = f"Rule added: {description}. Not saved yet."
+            elif "toggle_ci" in data:
+                document, description = toggle_require_ci(document, data["toggle_ci"])
+                message = f"{description} Not saved yet."
             else:
-                document, wanted = without(document, picked["remove"])
-                said = f"No longer asked for: {wanted}. Nothing is saved yet."
+                document, description = without(document, data["remove"])
+                message = f"Rule removed: {description}. Not saved yet."
         except InvalidInput as error:
             form.add_error(None, error.sentence)
             return self.show(HTTPStatus.UNPROCESSABLE_ENTITY, form=form)
-        messages.success(request, said)
-        shown = DocumentForm(initial={"document": pretty(document)})
-        return self.show(form=shown, picked_from=picked.get("add", "").partition(":")[0])
+        messages.success(request, message)
+        updated_form = DocumentForm(initial={"document": pretty(document)})
+        return self.show(form=updated_form, picked_from=data.get("add", "").partition(":")[0])
 
     def show(self, status: int = HTTPStatus.OK, **instead: Any) -> HttpResponse:
-        """Show what the document asks for and who could sign it, or what is wrong with it and where."""
+        """Show the document's requirements and possible approvers, or its validation errors."""
         form = instead.get("form")
         if form is None:
             return super().show(status, **instead)
         document = _document_in(form)
-        wrong = form.errors.get("document") or (problems_in(document) if document else [])
-        policy = None if wrong or not document else Document.from_document(document)
-        place = self.place()
-        where = place.cleaned_data["environment"] if place.is_valid() else None
-        signers, short = signers_in(policy, where) if policy else ([], [])
+        errors = form.errors.get("document") or (problems_in(document) if document else [])
+        policy = None if errors or not document else Document.from_document(document)
+        preview_form = self.place()
+        environment = preview_form.cleaned_data["environment"] if preview_form.is_valid() else None
+        approval_rules, warnings = signers_in(policy, environment) if policy else ([], [])
         draft = {
-            "problems": [_problem(said) for said in wrong],
+            "problems": [_problem(message) for message in errors],
             "asked": asked_in(document, policy),
-            "signers": signers,
-            "short": short,
-            "place": place,
-            "where": where,
+            "signers": approval_rules,
+            "short": warnings,
+            "place": preview_form,
+            "where": environment,
             "times_form": TimesForm(form.data if form.is_bound else None, document=document),
             "times": times_in(policy) if policy else [],
-            "windows": calendar_of(where, at=timezone.now()).windows if where else [],
+            "windows": calendar_of(environment, at=timezone.now()).windows if environment else [],
         }
         return super().show(status, **{**draft, **instead})
 
     def place(self) -> PlaceForm:
-        """Return where people are looked for: what was chosen, or where the policy is in force."""
+        """Return the form that selects the preview environment.
+
+        Defaults to an environment where the policy is active.
+        """
         visible = Environment.objects.visible_to(self.caller)
-        chosen = self.request.POST.get("environment")
-        if chosen is None:
-            used = activations_seen(self).filter(policy_version__policy=self.policy).last()
-            first = used.environment_id if used else visible.values_list("pk", flat=True).last()
-            chosen = str(first or "")
-        found = PlaceForm({"environment": chosen}, visible=visible)
-        found.fields["environment"].widget.attrs["form"] = "policy"  # it stands beside the form
-        return found
+        environment_id = self.request.POST.get("environment")
+        if environment_id is None:
+            activation = activations_seen(self).filter(policy_version__policy=self.policy).last()
+            default_id = (
+                activation.environment_id
+                if activation
+                else visible.values_list("pk", flat=True).last()
+            )
+            environment_id = str(default_id or "")
+        form = PlaceForm({"environment": environment_id}, visible=visible)
+        form.fields["environment"].widget.attrs["form"] = (
+            "policy"  # rendered outside the form element
+        )
+        return form
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Save the draft."""
         self.saved = save_policy_version(self.policy, document=fields["document"], by=self.caller)
-        return f"{self.saved} is saved as a draft. Read it once more, then publish it."
+        return f"{self.saved} saved as a draft. Review it, then publish it."
 
     def back(self) -> str:
-        """Go to what was saved."""
         return reverse("releases:policy", args=[self.policy.name])
 
 
 def _document_in(form: forms.Form) -> Any:
-    """Return the document that the form shows; None while it cannot be read."""
+    """Return the document in the form, or None if it is not valid JSON."""
     if form.is_bound and form.is_valid():
         return form.cleaned_data["document"]
     try:
@@ -199,7 +205,7 @@ def _document_in(form: forms.Form) -> Any:
         return None
 
 
-def _problem(said: str) -> tuple[str, str]:
-    """Return the JSON path and the sentence of a problem; a sentence about no place has no path."""
-    path, _, sentence = said.partition(": ")
-    return (path, sentence) if path.startswith("$") and sentence else ("", said)
+def _problem(message: str) -> tuple[str, str]:
+    """Split a validation error into its JSON path and message. The path may be empty."""
+    path, _, sentence = message.partition(": ")
+    return (path, sentence) if path.startswith("$") and sentence else ("", message)

@@ -1,4 +1,4 @@
-"""Releases: which there are, what is in one, and the form that seals one."""
+"""Pages that list, show and create releases."""
 
 from typing import Any
 
@@ -34,8 +34,8 @@ class ReleasesPage(ProjectPage):
     tab = "releases:releases"
 
     def context(self) -> dict[str, Any]:
-        """List them, newest first, with where each runs."""
-        shown = slice_of(
+        """List the releases, newest first, with the environments where each is deployed."""
+        page = slice_of(
             self.project.releases.select_related("sealed_by").annotate(
                 count=Count("items"), barred=is_barred()
             ),
@@ -43,35 +43,35 @@ class ReleasesPage(ProjectPage):
             descending=True,
             size=PAGE_SIZE,
         )
-        where = where_they_run(self.project.pk)
+        environments = where_they_run(self.project.pk)
         rows = [
             {
                 "release": release,
                 "sealed_by": release.sealed_by.display_name,
                 "kind": kind_of(release.sealed_by),
-                "runs_in": where.get(release.pk, []),
+                "runs_in": environments.get(release.pk, []),
             }
-            for release in shown.rows
+            for release in page.rows
         ]
         return {
             **super().context(),
-            "shown": shown,
+            "shown": page,
             "rows": rows,
             "may_seal": self.permissions.may(Permission.SEAL_RELEASE),
         }
 
 
 def where_they_run(project_id: int) -> dict[int, list[str]]:
-    """Return the names of the environments by the release that was put there last; one query."""
+    """Map release IDs to the environments where they are the latest deployment, in one query."""
     running = ChangeRequest.objects.running().filter(environment__project_id=project_id)
-    where: dict[int, list[str]] = {}
+    environments: dict[int, list[str]] = {}
     for release_id, name in running.values_list("release_id", "environment__name"):
-        where.setdefault(release_id, []).append(name)
-    return where
+        environments.setdefault(release_id, []).append(name)
+    return environments
 
 
 def names_where_it_runs(project: Project) -> ArraySubquery:
-    """Return a column for the project's releases: the environments in which each was put last."""
+    """Return a release annotation that lists the environments where it is the latest deployment."""
     newest = ChangeRequest.objects.running().filter(environment__project=project)
     running = ChangeRequest.objects.filter(pk__in=newest.values("pk"), release=OuterRef("pk"))
     return ArraySubquery(running.order_by("environment__position").values("environment__name"))
@@ -85,28 +85,26 @@ class ReleasePage(ProjectPage):
 
     @cached_property
     def release(self) -> Release:
-        """The release of the address."""
         releases = self.project.releases.select_related("sealed_by").annotate(
             runs_in=names_where_it_runs(self.project)
         )
-        found = get_object_or_404(releases, version=self.kwargs["version"])
-        found.project = self.project
-        return found
+        release = get_object_or_404(releases, version=self.kwargs["version"])
+        release.project = self.project
+        return release
 
     @property
     def crumbs(self) -> Crumbs:
-        """The way here."""
         releases = reverse("releases:releases", args=[self.project.slug])
         return [*super().crumbs, ("Releases", releases)]
 
     def context(self) -> dict[str, Any]:
-        """Show what is in it, where it runs, and what was asked with it."""
+        """Show the release's contents, environments and change requests."""
         release = self.release
         requests = release.change_requests.select_related(*SHOWN_WITH).order_by("-number")[
             :MOST_REQUESTS
         ]
         versions = [item.artifact_version for item in _items(release)]
-        barred = standing(bars_on(release, versions))
+        quarantines = standing(bars_on(release, versions))
         return {
             **super().context(),
             "release": release,
@@ -114,11 +112,13 @@ class ReleasePage(ProjectPage):
             "items": versions,
             "bundle": bundle_words(versions),
             "runs_in": release.runs_in,  # type: ignore[attr-defined]  # annotated
-            "requests": [row_of(each, ask=held_up_by(each), with_risk=False) for each in requests],
+            "requests": [
+                row_of(request, ask=held_up_by(request), with_risk=False) for request in requests
+            ],
             **reports_about(release.evidence.all()),
-            "barred": barred,
-            "may_bar": not barred and self.permissions.may(Permission.BAR_CONTENT),
-            "may_submit": not barred and self.permissions.anywhere(Permission.SUBMIT_CHANGE),
+            "barred": quarantines,
+            "may_bar": not quarantines and self.permissions.may(Permission.BAR_CONTENT),
+            "may_submit": not quarantines and self.permissions.anywhere(Permission.SUBMIT_CHANGE),
             "may_add_evidence": self.permissions.may(Permission.ADD_EVIDENCE),
             "evidence_form": EvidenceForm(),
             "mixed_form": MixedReportsForm(),
@@ -132,30 +132,35 @@ def _items(release: Release) -> "QuerySet[Any]":
 
 
 class NewRelease(FormPage, ProjectPage):
-    """``/projects/<slug>/releases/new/``; ``?versions=ID`` ticks some to begin with."""
+    """``/projects/<slug>/new-release/``. ``?versions=ID`` preselects artifact versions."""
 
     template_name = "releases/release_form.html"
 
     @cached_property
     def versions(self) -> list[ArtifactVersion]:
-        """The newest ones, the newest of each artifact, and those that a link named."""
-        named = self.request.GET.getlist("versions") + self.request.POST.getlist(
+        """The most recent versions, the latest of each artifact, and any named in the request."""
+        requested = self.request.GET.getlist("versions") + self.request.POST.getlist(
             "artifact_versions"
         )
-        ids = [int(pk) for pk in named if pk.isascii() and pk.isdigit() and len(pk) < len("9" * 19)]
-        of_project = ArtifactVersion.objects.filter(artifact__project=self.project)
-        newest = of_project.order_by("-id").values("pk")[:MOST_VERSIONS]
-        of_each = of_project.order_by().values("artifact").annotate(last=Max("pk")).values("last")
-        chosen = of_project.filter(Q(pk__in=newest) | Q(pk__in=of_each) | Q(pk__in=ids))
-        return list(chosen.select_related("artifact").order_by("artifact__name", "-id"))
+        ids = [
+            int(pk) for pk in requested if pk.isascii() and pk.isdigit() and len(pk) < len("9" * 19)
+        ]
+        project_versions = ArtifactVersion.objects.filter(artifact__project=self.project)
+        newest = project_versions.order_by("-id").values("pk")[:MOST_VERSIONS]
+        latest_per_artifact = (
+            project_versions.order_by().values("artifact").annotate(last=Max("pk")).values("last")
+        )
+        versions = project_versions.filter(
+            Q(pk__in=newest) | Q(pk__in=latest_per_artifact) | Q(pk__in=ids)
+        )
+        return list(versions.select_related("artifact").order_by("artifact__name", "-id"))
 
     def form(self, data: Any = None) -> NewReleaseForm:
-        """Return the form with what there is to choose from."""
-        ticked = self.request.GET.getlist("versions")
-        return NewReleaseForm(data, versions=self.versions, initial={"artifact_versions": ticked})
+        selected = self.request.GET.getlist("versions")
+        return NewReleaseForm(data, versions=self.versions, initial={"artifact_versions": selected})
 
     def context(self) -> dict[str, Any]:
-        """Show the form, or what has to be there first."""
+        """Show the form, or the prerequisites that are missing."""
         self.require(Permission.SEAL_RELEASE)
         return {
             **super().context(),
@@ -164,6 +169,6 @@ class NewRelease(FormPage, ProjectPage):
         }
 
     def act(self, fields: dict[str, Any]) -> HttpResponse:
-        """Seal it and go there."""
+        """Create the release and redirect to it."""
         release = seal_release(self.project, **fields, by=self.caller)
         return redirect("releases:release", self.project.slug, release.version)

@@ -1,4 +1,4 @@
-"""What a version of a policy would have done to the change requests of the last 90 days."""
+"""The page that replays the last 90 days of change requests against a policy version."""
 
 from time import perf_counter
 from typing import Any
@@ -16,21 +16,32 @@ MOST_SHOWN = 50
 
 
 class ReplayPage(PolicyVersionPage):
-    """``/policies/<name>/versions/<number>/replay/?environment=``; first, where the policy is in force."""
+    """``/policies/<name>/versions/<number>/replay/?environment=``.
+
+    Defaults to an environment where the policy is active.
+    """
 
     template_name = "releases/policies/replay.html"
 
     def context(self) -> dict[str, Any]:
-        """Judge the environment's requests again. Only what whoever looks may see."""
+        """Re-evaluate the requests of an environment that the user can view."""
         visible = Environment.objects.visible_to(self.caller)
-        asked: Any = self.request.GET.get("environment")
-        if asked is None:
-            used = activations_seen(self).filter(policy_version__policy=self.policy).first()
-            asked = used.environment_id if used else None
-        form = PlaceForm({"environment": asked} if asked else None, visible=visible)
-        chosen = form.cleaned_data["environment"] if form.is_bound and form.is_valid() else None
-        began = perf_counter()
-        found = replay(Document.from_document(self.version.document), chosen) if chosen else None
+        environment_id: Any = self.request.GET.get("environment")
+        if environment_id is None:
+            activation = activations_seen(self).filter(policy_version__policy=self.policy).first()
+            environment_id = activation.environment_id if activation else None
+        form = PlaceForm(
+            {"environment": environment_id} if environment_id else None, visible=visible
+        )
+        environment = (
+            form.cleaned_data["environment"] if form.is_bound and form.is_valid() else None
+        )
+        started = perf_counter()
+        result = (
+            replay(Document.from_document(self.version.document), environment)
+            if environment
+            else None
+        )
         return {
             "crumbs": [
                 ("Policies", reverse("releases:policies")),
@@ -40,25 +51,49 @@ class ReplayPage(PolicyVersionPage):
             "policy": self.policy,
             "version": self.version,
             "filter": form,
-            "environment": chosen,
-            "found": found,
+            "environment": environment,
+            "found": result,
             "days": WINDOW.days,
-            "seconds": perf_counter() - began,
+            "seconds": perf_counter() - started,
             "rules": [
-                (each.rule.title or each.rule.name, who_signs(each.rule), each)
-                for each in (found.rules.values() if found else ())
+                (
+                    rule_result.rule.title or rule_result.rule.name,
+                    who_signs(rule_result.rule),
+                    rule_result,
+                )
+                for rule_result in (result.rules.values() if result else ())
             ],
-            "parts": outcome_lists(found) if found else [],
+            "parts": outcome_lists(result) if result else [],
         }
 
 
-def outcome_lists(found: Any) -> list[dict[str, Any]]:
-    """Return the lists of requests with which it would have gone otherwise."""
-    sentence = (
-        ("bad", "Blocked", "Went through their gates, and would not have.", found.blocked),
-        ("good", "Freed", "Were held up by a gate, and would not have been.", found.freed),
-        ("warn", "Nobody to sign", "Too few people could have signed.", found.unsignable),
-        ("unknown", "Open", "It cannot be told afterwards.", found.open),
+def outcome_lists(result: Any) -> list[dict[str, Any]]:
+    """Group the requests whose outcome would have been different."""
+    groups = (
+        (
+            "bad",
+            "Blocked",
+            "These requests passed their gates but would have been blocked.",
+            result.blocked,
+        ),
+        (
+            "good",
+            "Unblocked",
+            "These requests were blocked by a gate but would have passed.",
+            result.freed,
+        ),
+        (
+            "warn",
+            "Too few approvers",
+            "These requests would not have had enough eligible approvers.",
+            result.unsignable,
+        ),
+        (
+            "unknown",
+            "Undetermined",
+            "The outcome of these requests can no longer be determined.",
+            result.open,
+        ),
     )
     return [
         {
@@ -69,5 +104,5 @@ def outcome_lists(found: Any) -> list[dict[str, Any]]:
             "cases": cases[:MOST_SHOWN],
             "more": max(0, len(cases) - MOST_SHOWN),
         }
-        for tone, title, text, cases in sentence
+        for tone, title, text, cases in groups
     ]

@@ -1,4 +1,4 @@
-"""Whose signatures on reports a project believes."""
+"""Pages that manage the signers whose report signatures a project trusts."""
 
 from typing import Any
 
@@ -21,11 +21,9 @@ class SignersPage(ProjectPage):
     tab = "releases:artifacts"
 
     def back(self) -> str:
-        """Return the address of this page."""
         return reverse("releases:signers", args=[self.project.slug])
 
     def context(self) -> dict[str, Any]:
-        """List them."""
         trusted = TrustedSigner.objects.standing().filter(project=self.project)
         may_manage = self.permissions.may(Permission.MANAGE_PROJECT)
         return {
@@ -42,16 +40,14 @@ class TrustSigner(PageAction, SignersPage):
     form_class = SignerForm
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Trust them."""
         signer = trust_signer(self.project, **fields, by=self.caller)
-        return f"What {signer.name} signs is believed from now on."
+        return f"{signer.name} is now a trusted signer."
 
 
 class StopTrusting(PageAction, SignersPage):
     """``/projects/<slug>/trusted-signers/<pk>/remove/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Trust them no more."""
         trusted = TrustedSigner.objects.filter(project=self.project)
         signer = stop_trusting(get_object_or_404(trusted, pk=self.kwargs["pk"]), by=self.caller)
-        return f"New signatures of {signer.name} are not believed any more."
+        return f"New signatures from {signer.name} are no longer trusted."

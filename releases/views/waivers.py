@@ -1,4 +1,4 @@
-"""The register of waivers, and the form that waives a gate."""
+"""Pages that list, show, create and revoke waivers."""
 
 from typing import Any
 
@@ -27,18 +27,17 @@ PAGE_SIZE = 25
 
 
 class WaiversPage(Page):
-    """``/waivers/``; with ``?standing=1`` only those that hold now."""
+    """``/waivers/``. ``?standing=1`` lists only active waivers."""
 
     template_name = "releases/waivers.html"
 
     def context(self) -> dict[str, Any]:
-        """List them, newest first."""
-        only_standing = self.request.GET.get("standing") == "1"
+        only_active = self.request.GET.get("standing") == "1"
         waivers = _visible(self)
-        if only_standing:
+        if only_active:
             waivers = waivers.standing()
-        shown = slice_of(waivers, self.request, descending=True, size=PAGE_SIZE)
-        return {"shown": shown, "only_standing": only_standing}
+        result_page = slice_of(waivers, self.request, descending=True, size=PAGE_SIZE)
+        return {"shown": result_page, "only_standing": only_active}
 
 
 class WaiverPage(Page):
@@ -48,21 +47,19 @@ class WaiverPage(Page):
 
     @cached_property
     def waiver(self) -> Waiver:
-        """The waiver of the address; 404 for one that may not be seen."""
+        """The waiver in the URL. Raises 404 if the user cannot view it."""
         return get_object_or_404(_visible(self), pk=self.kwargs["pk"])
 
     def back(self) -> str:
-        """Return the address of this page."""
         return reverse("releases:waiver", args=[self.kwargs["pk"]])
 
     def context(self) -> dict[str, Any]:
-        """Show what was accepted, by whom and why."""
         waiver = get_object_or_404(_visible(self), pk=self.waiver.pk)
-        may_end = allowed(self.caller, Permission.WAIVE_GATE, waiver.environment)
+        can_revoke = allowed(self.caller, Permission.WAIVE_GATE, waiver.environment)
         return {
             "waiver": waiver,
             "crumbs": [("Waivers", reverse("releases:waivers"))],
-            "form": EndWaiverForm() if waiver.is_standing and may_end else None,
+            "form": EndWaiverForm() if waiver.is_standing and can_revoke else None,
         }
 
 
@@ -70,13 +67,11 @@ class EndWaiver(PageAction, WaiverPage):
     """``/waivers/<id>/end/``."""
 
     def form(self, data: Any = None) -> forms.Form:
-        """Return the form with what was typed."""
         return EndWaiverForm(data)
 
     def act(self, fields: dict[str, Any]) -> str:
-        """End it."""
         end_waiver(self.waiver, **fields, by=self.caller)
-        return "The waiver has ended."
+        return "Waiver revoked."
 
 
 class WaiveGate(FormPage):
@@ -86,7 +81,7 @@ class WaiveGate(FormPage):
 
     @cached_property
     def change_request(self) -> ChangeRequest:
-        """The request of the address; 404 for one that may not be seen."""
+        """The change request in the URL. Raises 404 if the user cannot view it."""
         visible = ChangeRequest.objects.visible_to(self.caller)
         return get_object_or_404(
             visible.select_related("environment__project", "release", "statement"),
@@ -94,22 +89,25 @@ class WaiveGate(FormPage):
         )
 
     def form(self, data: Any = None) -> forms.Form:
-        """Return the form with the gates that hold it up."""
+        """Return the form, listing the gates that block the request."""
         request = self.change_request
         versions = request.release.artifact_versions.select_related("artifact")
         return WaiveForm(
             data,
             gates=[
-                (name, f"{name}: {Truncator(says).chars(200)}")
-                for name, says in waivable(request).items()
+                (name, f"{name}: {Truncator(message).chars(200)}")
+                for name, message in waivable(request).items()
             ],
-            versions=[(each.pk, f"{each}, wherever it is asked for there") for each in versions],
+            versions=[
+                (version.pk, f"{version}, in every request for this environment")
+                for version in versions
+            ],
             label=request.label,
             statement_digest=request.statement.digest if request.statement else "",
         )
 
     def refused(self, error: DomainError | NotRecordable, form: forms.Form | None) -> HttpResponse:
-        """Keep what was typed; if the gates changed meanwhile, show their current results."""
+        """Keep the user's input, and show the current gate results if they have changed."""
         if isinstance(error, StaleStatement):
             reevaluate(self.change_request.number, by=the_portal())
             self.change_request.refresh_from_db()
@@ -120,25 +118,23 @@ class WaiveGate(FormPage):
         return super().refused(error, form)
 
     def context(self) -> dict[str, Any]:
-        """Refuse the form to those who may not use it."""
+        """Check the permission before showing the form."""
         request = self.change_request
         require(Permission.WAIVE_GATE, self.caller, request.environment)
         return {
-            "title": f"Waive a gate of {request.label}",
+            "title": f"Waive a gate on {request.label}",
             "lead": "The waiver covers the gate's current findings until it expires. New or worse findings "
             "block again. Approvers see the waiver and approve it with the change.",
-            "submit_label": "Waive it",
+            "submit_label": "Waive gate",
             "cancel_url": self.back(),
             "crumbs": [("Change requests", "/change-requests/"), (request.label, self.back())],
         }
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Waive it."""
-        made = waive(self.change_request.number, **fields, by=self.caller)
-        return f"The gate {made.gate} is waived."
+        waiver = waive(self.change_request.number, **fields, by=self.caller)
+        return f"Gate {waiver.gate} waived."
 
     def back(self) -> str:
-        """Return the address of the change request."""
         return reverse("portal:change-request", args=[self.kwargs["number"]])
 
 
