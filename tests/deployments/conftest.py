@@ -7,11 +7,9 @@ def ground(kept_ground):
 
 
 @pytest.fixture
-def shared_ground(transactional_db):
+def shared_ground(transactional_db, kept_ground):
     """The ground where threads and workers see each other's commits."""
-    from tests.deployments.ground import Ground  # noqa: PLC0415 -- needs Django
-
-    return Ground.make()
+    return kept_ground
 
 
 @pytest.fixture

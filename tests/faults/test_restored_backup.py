@@ -23,7 +23,7 @@ from tests.deployments.ground import Ground, abandon, run
 from tests.support.database import name, server
 from tests.support.log import Signing, sequence
 
-pytestmark = pytest.mark.django_db(transaction=True)
+pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.slow]
 BACKUP = "test_backup"
 
 

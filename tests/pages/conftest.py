@@ -7,11 +7,9 @@ def world(kept_world):
 
 
 @pytest.fixture
-def shared_world(transactional_db):
+def shared_world(transactional_db, kept_world):
     """The world that a live server sees."""
-    from tests.pages.world import World  # noqa: PLC0415 -- needs Django
-
-    return World.make()
+    return kept_world
 
 
 @pytest.fixture

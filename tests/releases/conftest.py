@@ -7,11 +7,9 @@ def scene(kept_scene):
 
 
 @pytest.fixture
-def shared_scene(transactional_db):
+def shared_scene(transactional_db, kept_scene):
     """The scene where several transactions see each other: races, triggers at commit."""
-    from tests.releases.scene import make_scene  # noqa: PLC0415 -- needs Django
-
-    return make_scene()
+    return kept_scene
 
 
 @pytest.fixture

@@ -17,9 +17,9 @@ from tests.support.callers import client_of
 
 
 @pytest.fixture
-def project(transactional_db):
+def project(transactional_db, kept_payments):
     factories.project("lending")
-    return factories.staffed_project()
+    return kept_payments
 
 
 @pytest.fixture

@@ -33,8 +33,8 @@ from tests import factories
 
 
 @pytest.fixture
-def project(transactional_db):
-    return factories.staffed_project()
+def project(transactional_db, kept_payments):
+    return kept_payments
 
 
 @pytest.fixture

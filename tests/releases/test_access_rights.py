@@ -13,12 +13,11 @@ from catalog.actions.give_membership import give_membership
 from catalog.actions.set_portal_permissions import set_portal_permissions
 from catalog.models import Role
 from tests import factories
-from tests.pages.world import World
 
 
 @pytest.fixture
-def world(transactional_db):
-    return World.make()
+def world(transactional_db, kept_world):
+    return kept_world
 
 
 def rights_of(world, username):

@@ -89,15 +89,20 @@ def disconnect() -> None:
         _superuser.cache_clear()
 
 
-def restore() -> None:
-    """Reset the database to its state after `migrate`, bypassing all triggers.
+def save(snapshot: str) -> None:
+    """Save all committed rows under a name, for `restore()`."""
+    _superuser().execute("SELECT test_support.save(%s)", [snapshot])
+
+
+def restore(snapshot: str = "migrated") -> None:
+    """Reset the database to a snapshot (by default, its state after `migrate`), bypassing triggers.
 
     Retries after a deadlock with a request that is still running in another thread, and when the
     test has terminated the connection.
     """
     for tried in range(1, TRIES + 1):
         try:
-            _superuser().execute("SELECT test_support.restore()")
+            _superuser().execute("SELECT test_support.restore(%s)", [snapshot])
         except psycopg.OperationalError as error:
             disconnect()
             if tried == TRIES or isinstance(error, psycopg.errors.LockNotAvailable):

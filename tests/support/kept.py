@@ -2,7 +2,7 @@
 
 It is made in a transaction that outlives the test; each test runs in a savepoint of it and is undone, as
 is `setUpTestData` of Django's own classes. It is all one transaction to the database, as it is when a test
-makes everything itself. Whatever commits gets nothing of it: its test makes its own.
+makes everything itself. A test that commits gets the same rows from a snapshot instead.
 """
 
 import copy
@@ -36,17 +36,37 @@ class Kept:
 
     def __init__(self) -> None:
         self.name, self.since = "", 0.0
+        self.snapshots = {}
+        """For tests that commit: when each snapshot was saved, and the maker's result."""
+        self.restored = ""
+        """The snapshot that the current test starts from."""
         self.has_counted = False
         """Whether tests were undone whose numbers no undoing takes back, such as that of CR-1."""
 
     def prepare(self, item) -> None:
         """Before the test's own transaction begins: have what it wants, and nothing else."""
         self.has_counted = not commits(item)
-        wanted = next(filter(MAKERS.get, item.fixturenames), "") if self.has_counted else ""
-        if wanted != self.name or not self._is_sound():
+        wanted = next(filter(MAKERS.get, item.fixturenames), "")
+        self.restored = ""
+        if commits(item):
+            self.give_up()
+            if wanted:
+                self._restore(wanted)
+        elif wanted != self.name or not self._is_sound():
             self.give_up()
             if wanted:
                 self._make(wanted)
+
+    def _restore(self, name: str) -> None:
+        """Commit the rows of ``name``: from its snapshot, or by running its maker if that is too old."""
+        if name in self.snapshots and time.monotonic() < self.snapshots[name][0] + SECONDS:
+            database.restore(name)
+        else:
+            database.restore()
+            made = make(name)
+            database.save(name)
+            self.snapshots[name] = time.monotonic(), made
+        self.restored = name
 
     def _is_sound(self) -> bool:
         return not self.name or (
@@ -86,6 +106,8 @@ class Kept:
 
     def ensure(self, name: str):
         """Return the test's own copy of the maker's result; run the maker now if it is not kept."""
+        if self.restored == name:
+            return copy.deepcopy(self.snapshots[name][1])
         return copy.deepcopy(self.made) if self.name == name else make(name)
 
 

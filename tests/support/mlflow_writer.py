@@ -1,5 +1,6 @@
 """Writes to MLflow's REST interface, the stand-in's or a real server's: what a data scientist does there."""
 
+import ssl
 import time
 
 import httpx
@@ -10,7 +11,9 @@ class Writer:
 
     def __init__(self, url):
         self.url = url
-        self.http = httpx.Client(base_url=url, trust_env=False, timeout=60)
+        # The server speaks plain HTTP, and loading the CA bundle takes longer than most tests.
+        no_authorities = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        self.http = httpx.Client(base_url=url, trust_env=False, verify=no_authorities, timeout=60)
 
     def close(self):
         self.http.close()

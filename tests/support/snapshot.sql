@@ -1,26 +1,40 @@
--- Run once in a freshly migrated database, by a superuser. Remembers what the migrations seeded,
--- and defines test_support.restore(), which brings exactly that back.
+-- Run once in a freshly migrated database, by a superuser. test_support.save(name) copies all rows and
+-- sequence values, and test_support.restore(name) brings exactly that state back.
 CREATE SCHEMA test_support;
 
-CREATE TABLE test_support.sequences AS
-    SELECT format('%I.%I', schemaname, sequencename) AS name, start_value, last_value
-    FROM pg_sequences WHERE schemaname = 'public';
+CREATE TABLE test_support.sequences (snapshot text, name text, value bigint, is_called boolean);
 
-DO $$
+CREATE FUNCTION test_support.copy_name(snapshot text, source name) RETURNS text LANGUAGE sql
+    RETURN format('test_support.%I', md5(snapshot || '.' || source));
+
+CREATE FUNCTION test_support.save(wanted text) RETURNS void LANGUAGE plpgsql
+    SET client_min_messages = warning
+AS $$
 DECLARE
-    one text;
+    one record;
     filled boolean;
 BEGIN
-    FOR one IN SELECT tablename FROM pg_tables WHERE schemaname = 'public' LOOP
-        EXECUTE format('SELECT EXISTS (SELECT FROM public.%I)', one) INTO filled;
+    FOR one IN
+        SELECT oid::regclass AS name, test_support.copy_name(wanted, relname) AS copy
+        FROM pg_class WHERE relnamespace = 'public'::regnamespace AND relkind = 'r'
+    LOOP
+        EXECUTE format('SELECT EXISTS (SELECT FROM %s)', one.name) INTO filled;
+        EXECUTE format('DROP TABLE IF EXISTS %s', one.copy);
         IF filled THEN
-            EXECUTE format('CREATE TABLE test_support.%I AS TABLE public.%I', 'seed_' || one, one);
+            EXECUTE format('CREATE TABLE %s AS TABLE %s', one.copy, one.name);
         END IF;
     END LOOP;
+    DELETE FROM test_support.sequences WHERE snapshot = wanted;
+    INSERT INTO test_support.sequences
+        SELECT wanted, format('%I.%I', schemaname, sequencename),
+            coalesce(last_value, start_value), last_value IS NOT NULL
+        FROM pg_sequences WHERE schemaname = 'public';
 END
 $$;
 
-CREATE FUNCTION test_support.restore() RETURNS void LANGUAGE plpgsql
+SELECT test_support.save('migrated');
+
+CREATE FUNCTION test_support.restore(wanted text) RETURNS void LANGUAGE plpgsql
     -- Ordinary triggers and foreign keys do not fire on a replica.
     SET session_replication_role = replica
 AS $$
@@ -35,7 +49,7 @@ DECLARE
 BEGIN
     FOR one IN
         SELECT c.oid::regclass AS name, pg_relation_size(c.oid) AS bytes,
-            to_regclass(format('test_support.%I', 'seed_' || c.relname)) AS seed
+            to_regclass(test_support.copy_name(wanted, c.relname)) AS seed
         FROM pg_class c WHERE c.relnamespace = 'public'::regnamespace AND c.relkind = 'r'
     LOOP
         differs := false;
@@ -78,7 +92,7 @@ BEGIN
         END IF;
         FOR one IN
             SELECT oid::regclass AS name,
-                to_regclass(format('test_support.%I', 'seed_' || relname)) AS seed
+                to_regclass(test_support.copy_name(wanted, relname)) AS seed
             FROM pg_class WHERE oid = ANY(changed)
         LOOP
             EXECUTE format('DELETE FROM %s', one.name);
@@ -94,7 +108,6 @@ BEGIN
         EXECUTE coalesce(enable, '');
     END IF;
 
-    PERFORM setval(name::regclass, coalesce(last_value, start_value), last_value IS NOT NULL)
-        FROM test_support.sequences;
+    PERFORM setval(name::regclass, value, is_called) FROM test_support.sequences WHERE snapshot = wanted;
 END
 $$;

@@ -46,6 +46,15 @@ def test_whatever_commits_makes_its_own(transactional_db, kept_payments):
     assert kept_payments.name == "Payments"
 
 
+@pytest.mark.parametrize("time", ["first", "second", "third"])
+def test_a_committed_change_is_gone_for_the_next_test(transactional_db, kept_payments, time):
+    assert list(Project.objects.values_list("pk", "name")) == [(1, "Payments")]
+    events = Event.objects.count()
+    other = create_project(slug="other", name="Other", risk_tier="low", by=factories.admin())
+    assert other.pk == 2
+    assert Event.objects.latest("pk").pk == events + 1
+
+
 @pytest.mark.django_db(transaction=True)
 def test_nothing_of_it_is_committed():
     assert not Project.objects.exists()

@@ -23,7 +23,6 @@ from catalog.models import Role
 from deployments.actions.rename_environment import rename_environment
 from tests import factories
 from tests.audit.sealing import tamper
-from tests.pages.world import World
 from tests.support.log import connected, url
 
 pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.slow]
@@ -36,8 +35,8 @@ def demo(transactional_db, sandbox_cluster, settings):
 
 
 @pytest.fixture
-def world(transactional_db):
-    return World.make()
+def world(transactional_db, kept_world):
+    return kept_world
 
 
 def past_every_trigger(statement):

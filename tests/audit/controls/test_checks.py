@@ -23,10 +23,8 @@ pytestmark = pytest.mark.django_db(transaction=True)
 
 
 @pytest.fixture
-def world(transactional_db):
-    from tests.pages.world import World  # noqa: PLC0415 -- needs Django
-
-    return World.make()
+def world(transactional_db, kept_world):
+    return kept_world
 
 
 def found(name, *, whole=True, **asked):

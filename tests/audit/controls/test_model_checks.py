@@ -23,10 +23,8 @@ DATASETS = {"schema": "gatehouse.datasets/v1", "datasets": [TABLE]}
 
 
 @pytest.fixture
-def world(transactional_db):
-    from tests.pages.world import World  # noqa: PLC0415 -- needs Django
-
-    return World.make()
+def world(transactional_db, kept_world):
+    return kept_world
 
 
 @pytest.fixture

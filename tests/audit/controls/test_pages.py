@@ -14,10 +14,8 @@ URL = "/api/v1/audit/controls/"
 
 
 @pytest.fixture
-def world(transactional_db):
-    from tests.pages.world import World  # noqa: PLC0415 -- needs Django
-
-    return World.make()
+def world(transactional_db, kept_world):
+    return kept_world
 
 
 def as_(username):

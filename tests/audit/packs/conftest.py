@@ -13,11 +13,9 @@ def ledger(transactional_db, settings, tmp_path):
 
 
 @pytest.fixture
-def world(transactional_db):
+def world(transactional_db, kept_world):
     """The payments project after some weeks."""
-    from tests.pages.world import World  # noqa: PLC0415 -- needs Django
-
-    return World.make()
+    return kept_world
 
 
 @pytest.fixture
