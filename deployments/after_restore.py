@@ -1,4 +1,4 @@
-"""What the log tells after a restore, and the tables do not know."""
+"""Find changes that are in the audit log but missing from a restored database."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -19,13 +19,13 @@ from releases.states import OPEN
 
 @dataclass(frozen=True)
 class Lost:
-    """A deployment of which only the log knows.
+    """A deployment that is recorded only in the audit log.
 
     Attributes:
-        place: project and environment.
-        label: the change request that carried it out.
-        release: what runs there since.
-        at: when it did.
+        place: the project slug and environment name.
+        label: the label of its change request.
+        release: the deployed release version.
+        at: the time of the deployment.
     """
 
     place: tuple[str, str]
@@ -36,13 +36,13 @@ class Lost:
 
 @dataclass(frozen=True)
 class Consequences:
-    """What a confirmation comes to.
+    """The effects of confirming the live state after a restore.
 
     Attributes:
-        lost: deployments since the backup, newest first; None when the log cannot tell.
-        overtaken: changes that had not begun when it was made. They went on since, or something newer went
-            where they were to go: begun now, they would undo it.
-        aliases: later ones were ordered since, or nobody can tell.
+        lost: deployments since the backup, newest first. None if the audit log was not recovered.
+        overtaken: requests that were open in the backup but have since progressed or been
+            superseded. Deploying them now would undo newer changes.
+        aliases: pending model alias updates that were, or may have been, superseded.
     """
 
     lost: Sequence[Lost] | None
@@ -51,18 +51,18 @@ class Consequences:
 
 
 def consequences() -> Consequences:
-    """Return them; the same few queries however much was lost."""
-    waiting = ChangeRequest.objects.filter(state__in=OPEN).order_by("number")
+    """Return the impact of the restore, in a constant number of queries."""
+    open_requests = ChangeRequest.objects.filter(state__in=OPEN).order_by("number")
     aliases = AliasOrder.objects.filter(state__in=UNSETTLED)
     events = what_came_back()
     if events is None:
-        return Consequences(None, waiting, aliases)
-    lost = [_lost(each) for each in events.filter(type=ReleaseEvent.DEPLOYED).order_by("-pk")]
-    overtaken = Q(pk__in=_numbers(events.filter(stream__startswith="change-request/")))
-    for project, environment in {each.place for each in lost}:
-        overtaken |= Q(environment__name__now_or_formerly=environment, project__slug=project)
+        return Consequences(None, open_requests, aliases)
+    lost = [_lost(event) for event in events.filter(type=ReleaseEvent.DEPLOYED).order_by("-pk")]
+    superseded = Q(pk__in=_numbers(events.filter(stream__startswith="change-request/")))
+    for project, environment in {deployment.place for deployment in lost}:
+        superseded |= Q(environment__name__now_or_formerly=environment, project__slug=project)
     models = _numbers(events.filter(type=ModelEvent.ALIAS_ORDERED))
-    return Consequences(lost, waiting.filter(overtaken), aliases.filter(model__in=models))
+    return Consequences(lost, open_requests.filter(superseded), aliases.filter(model__in=models))
 
 
 def _lost(event: Event) -> Lost:

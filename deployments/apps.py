@@ -1,4 +1,4 @@
-"""The act and the world: carry out what was approved, and watch what runs."""
+"""Deploys approved changes and monitors the live state of environments."""
 
 from django.apps import AppConfig
 

@@ -1,4 +1,4 @@
-"""What can happen while a change is carried out, each with its sentence."""
+"""Audit event types for targets, deployments and findings, with their descriptions."""
 
 from audit.names import EventName
 
@@ -10,7 +10,7 @@ class DeploymentEvent(EventName):
     TARGET_SET = "deployments.target_set", "{actor} set the {object}: {what}."
     TARGET_PREPARED = (
         "deployments.target_prepared",
-        "{actor} let the portal make what is missing for the {object}: {what}.",
+        "{actor} requested the creation of missing resources for the {object}: {what}.",
     )
     BINDING_ADDED = (
         "deployments.binding_added",
@@ -20,68 +20,87 @@ class DeploymentEvent(EventName):
         "deployments.binding_removed",
         "{actor} unbound {artifact} from {workload} in the {object}.",
     )
-    STARTED = "deployments.started", "{worker} began the {object}."
+    STARTED = "deployments.started", "{worker} started the {object}."
     TAKEN_OVER = (
         "deployments.taken_over",
-        "{worker} took over the {object} from {from_worker}, which fell silent.",
+        "{worker} took over the {object} from {from_worker}, whose lease expired.",
     )
-    APPLIED = "deployments.applied", "{workload} was told to run {images}.", "done"
-    ROLLED_OUT = "deployments.rolled_out", "{workload} is rolled out.", "done"
+    APPLIED = "deployments.applied", "{workload} was updated to {images}.", "done"
+    ROLLED_OUT = "deployments.rolled_out", "{workload} was rolled out.", "done"
     SHIFTED = (
         "deployments.shifted",
-        "{percent} % of the requests to {workload} went to the new model.",
+        "{percent}% of the traffic to {workload} was routed to the new model.",
     )
-    PROMOTED = "deployments.promoted", "The new model serves {workload} alone: {images}."
-    VERIFIED = "deployments.verified", "{workload} runs what was approved: {images}.", "done"
+    PROMOTED = (
+        "deployments.promoted",
+        "The new model now receives all traffic to {workload}: {images}.",
+    )
+    VERIFIED = (
+        "deployments.verified",
+        "{workload} reports the approved references: {images}.",
+        "done",
+    )
     NO_ANSWER = (
         "deployments.no_answer",
-        "The target of the {object} did not answer (try {tries}): {why}",
+        "The target of the {object} did not respond (attempt {tries}): {why}",
         "error",
     )
-    PUTTING_BACK = "deployments.putting_back", "The {object} is being put back: {why}", "rollback"
-    PUT_BACK = "deployments.put_back", "{workload} was put back to {images}.", "rollback"
+    PUTTING_BACK = (
+        "deployments.putting_back",
+        "The {object} is being rolled back: {why}",
+        "rollback",
+    )
+    PUT_BACK = "deployments.put_back", "{workload} was rolled back to {images}.", "rollback"
     POD_DELETED = (
         "deployments.pod_deleted",
         "Pod {pod} of {workload} was deleted because it blocked the rollback.",
         "rollback",
     )
-    CALLED_OUT = "deployments.called_out", "The executor of the {object} was called at {host}."
-    WAITING = "deployments.waiting", "The {object} waits for a report until {until}."
+    CALLED_OUT = "deployments.called_out", "The webhook for the {object} was sent to {host}."
+    WAITING = "deployments.waiting", "The {object} is waiting for a result until {until}."
     REPORTED = (
         "deployments.reported",
         "The executor reported that the {object} {result}. {comment}",
     )
-    ATTESTED = "deployments.attested", "{actor} attested that the {object} {result}. {comment}"
+    ATTESTED = "deployments.attested", "{actor} reported that the {object} {result}. {comment}"
     WORD_ASKED = (
         "deployments.word_asked",
-        "{object} has arrived, and waits until {until} for a person's word: {check}.",
+        "{object} was rolled out and requires manual verification by {until}: {check}.",
     )
     CHECK_ANSWERED = (
         "deployments.check_answered",
-        "{actor} said about the {object}: {check} {result}. {comment}",
+        "{actor} reported a verification result for the {object}: {check} {result}. {comment}",
     )
-    CHECK_HELD = "deployments.check_held", "After the {object}: {check}. {said}", "done"
+    CHECK_HELD = (
+        "deployments.check_held",
+        "A post-deploy check passed for the {object}: {check}. {said}",
+        "done",
+    )
     SUCCEEDED = "deployments.succeeded", "The {object} succeeded."
     FAILED = "deployments.failed", "The {object} failed: {why}", "failed"
     ERRORED = "deployments.errored", "The {object} errored: {why}", "errored"
     WHAT_RUNS_CONFIRMED = (
         "deployments.what_runs_confirmed",
-        "{actor} confirmed what runs after a restore. {what}",
+        "{actor} confirmed the live state after a restore. {what}",
     )
-    SEEN_RUNNING = "deployments.seen_running", "What runs in {object} changed: {what}."
+    SEEN_RUNNING = "deployments.seen_running", "The live state of {object} changed: {what}."
     OUT_OF_SIGHT = (
         "deployments.out_of_sight",
-        "Nobody knows any more what runs in {object}: {why}",
+        "The live state of {object} became unknown: {why}",
         "error",
     )
-    FOUND = "deployments.found", "In {object}: {what}", "not_approved"
-    FINDING_CLOSED = "deployments.finding_closed", "{why} It was in {object}: {what}", "done"
+    FOUND = "deployments.found", "A finding was opened in {object}: {what}", "not_approved"
+    FINDING_CLOSED = (
+        "deployments.finding_closed",
+        "A finding in {object} was resolved. {why} Finding: {what}",
+        "done",
+    )
     FINDING_ACCEPTED = (
         "deployments.finding_accepted",
-        "{actor} accepted what was found in {object}: {what} {reason}",
+        "{actor} accepted the risk of a finding in {object}: {what} {reason}",
     )
     NO_LONGER_ACCEPTED = (
         "deployments.no_longer_accepted",
-        "The time for which it was accepted in {object} is over: {what}",
+        "The risk acceptance for a finding in {object} expired: {what}",
         "not_approved",
     )

@@ -1,4 +1,4 @@
-"""Where something runs that was found to be bad."""
+"""Find environments that run quarantined content."""
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
@@ -14,57 +14,59 @@ from releases.models import Release
 
 @dataclass(frozen=True)
 class BarredPlace:
-    """An environment, and the bars on what runs there."""
+    """An environment and the quarantines that apply to its deployed content."""
 
     environment: Environment
-    """With its project."""
+    """Loaded with its project."""
     bars: Sequence[BarOn]
 
 
-def barred_in(places: Iterable[tuple[Environment, Now]]) -> dict[int, list[BarOn]]:
-    """Return, by environment, the bars on what runs there; one query if there are any."""
-    listed = list(places)
-    digests = {digest for _, now in listed for digest in now.barred}
-    bars = list(Bar.objects.standing().filter(digest__in=digests).order_by("pk")) if digests else []
+def barred_in(states: Iterable[tuple[Environment, Now]]) -> dict[int, list[BarOn]]:
+    """Return the active quarantines by environment ID. Runs at most one query."""
+    environment_states = list(states)
+    digests = {digest for _, state in environment_states for digest in state.barred}
+    quarantines = (
+        list(Bar.objects.standing().filter(digest__in=digests).order_by("pk")) if digests else []
+    )
     return {
         environment.pk: [
-            BarOn(_name_in(now, bar.digest), bar, environment.project_id)
-            for bar in bars
-            if bar.digest in now.barred
-            and (bar.everywhere or bar.project_id == environment.project_id)
+            BarOn(_name_in(state, quarantine.digest), quarantine, environment.project_id)
+            for quarantine in quarantines
+            if quarantine.digest in state.barred
+            and (quarantine.everywhere or quarantine.project_id == environment.project_id)
         ]
-        for environment, now in listed
+        for environment, state in environment_states
     }
 
 
 def barred_places(
     projects: "Callable[[], QuerySet[Project] | Sequence[Project]]",
 ) -> list[BarredPlace]:
-    """Return where something barred runs in the projects.
+    """Return the projects' environments that run quarantined content.
 
-    One query where nothing is barred: then nobody asks for them.
+    If nothing is quarantined, this runs one query and does not call ``projects``.
     """
     digests = set(Bar.objects.standing().values_list("digest", flat=True))
     if not digests:
         return []
     content = Q(content_digest__in=digests) | Q(artifact_versions__digest__in=digests)
-    tried = Deployment.objects.filter(
+    deployments = Deployment.objects.filter(
         change_request__release__in=Release.objects.filter(content).values("pk")
     )
     environments = (
-        Environment.objects.filter(project__in=projects(), pk__in=tried.values("environment"))
+        Environment.objects.filter(project__in=projects(), pk__in=deployments.values("environment"))
         .select_related("project")
         .order_by("project__slug", "-position")
     )
-    places = what_runs(environments)
-    barred = barred_in(places)
+    states = what_runs(environments)
+    quarantines = barred_in(states)
     return [
-        BarredPlace(environment, barred[environment.pk])
-        for environment, _ in places
-        if barred[environment.pk]
+        BarredPlace(environment, quarantines[environment.pk])
+        for environment, _ in states
+        if quarantines[environment.pk]
     ]
 
 
-def _name_in(now: Now, digest: str) -> str:
-    names = {each.digest: f"{each.artifact} {each.version}" for each in now.runs}
-    return names.get(digest, f"Release {now.release}")
+def _name_in(state: Now, digest: str) -> str:
+    names = {version.digest: f"{version.artifact} {version.version}" for version in state.runs}
+    return names.get(digest, f"Release {state.release}")

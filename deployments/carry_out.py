@@ -1,10 +1,11 @@
-"""Carry out a change request: the procedure around the executors.
+"""Deploy a change request by driving its executor.
 
-Claim it (a short transaction), let the executor do what is not done yet (no transaction is open while
-somebody outside is asked), bring it to an end (a short transaction). It may stop anywhere: the next
-worker claims it when the lease has run out and goes on from the steps that are written down.
+A worker claims the request in a short transaction, runs the remaining steps with no transaction
+open during external calls, and ends the deployment in another short transaction. If the worker
+dies, another one claims the deployment when the lease expires and continues from the stored steps.
 
-Each call is one short turn. A step that has to wait suspends the deployment until a timer or a watch event.
+Each call is one short turn. A step that has to wait suspends the deployment until a timer or a
+watch event.
 """
 
 from datetime import datetime
@@ -39,17 +40,17 @@ log = structlog.get_logger(__name__)
 
 
 def carry_out(number: int, *, worker: str) -> datetime | None:
-    """Carry out the change request as far as it goes now; nothing to do is no error.
+    """Advance the change request's deployment as far as possible. Does nothing if no work is due.
 
     Args:
-        number: the change request's.
-        worker: who does it, for people; each call has a lease of its own.
+        number: the change request number.
+        worker: the worker's display name. Each call gets its own lease.
 
     Returns:
-        When the deployment is resumed, if this call suspended it.
+        The time at which the deployment resumes, if this call suspended it.
     """
     if not confirm(models_about_to_go(number)):
-        return None  # another worker looks; the sweep comes again
+        return None  # another worker is checking the models; the sweep retries
     is_resumed = Deployment.objects.unfinished().filter(change_request=number).exists()
     work = claim(number, worker=worker)
     if work is None:
@@ -60,14 +61,14 @@ def carry_out(number: int, *, worker: str) -> datetime | None:
     except LeaseLost as lost:
         log.info("lease_lost", change_request=number, reason=str(lost))
     except (DatabaseError, InterfaceError):
-        raise  # the lease runs out by itself, and the sweep finds the row
+        raise  # the lease expires and the sweep picks up the deployment
     except SoftTimeLimitExceeded:
-        let_go(work)  # not an error of the target: another task goes on
+        let_go(work)  # not a target error: another task continues
         log.info("handed_on", change_request=number)
     except Exception as error:
-        note_no_answer(work, why=f"Gatehouse stumbled over a {type(error).__name__}.")
+        note_no_answer(work, why=f"An internal error occurred ({type(error).__name__}).")
         raise
-    except BaseException:  # the worker is told to stop
+    except BaseException:  # the worker is shutting down
         let_go(work)
         raise
     return None
@@ -84,25 +85,25 @@ def _take_turn(work: Work) -> datetime | None:
         return suspended.resume_at
     except OutcomeUnknown as unknown:
         end_as_errored(work, why=str(unknown))
-    except NoAnswer as silence:
-        note_no_answer(work, why=silence.sentence)
+    except NoAnswer as error:
+        note_no_answer(work, why=error.sentence)
     return None
 
 
 def _advance(work: Work) -> None:
     try:
         target = _target(work)
-        ending = executor_of(target).advance(work)
-        if isinstance(ending, Done):
+        outcome = executor_of(target).advance(work)
+        if isinstance(outcome, Done):
             work.confirm()
-    except (DefiniteNo, MayNotGoOn) as refusal:
-        by_freeze = isinstance(refusal, StoppedByFreeze)
-        begin_putting_back(work, why=refusal.sentence, by_freeze=by_freeze)
+    except (DefiniteNo, MayNotGoOn) as error:
+        by_freeze = isinstance(error, StoppedByFreeze)
+        begin_putting_back(work, why=error.sentence, by_freeze=by_freeze)
         _put_back(work)
         return
-    match ending:
-        case Done(what):
-            finish(work, what=what)
+    match outcome:
+        case Done(summary):
+            finish(work, what=summary)
         case Later(at):
             raise Suspended(at)
         case Waits():
@@ -111,10 +112,10 @@ def _advance(work: Work) -> None:
 
 def _put_back(work: Work) -> None:
     try:
-        refusals = executor_of(work.target).put_back(work) if work.steps else []
-    except DefiniteNo as refusal:
-        refusals = [refusal.sentence]
-    fail(work, refusals=refusals)
+        rollback_errors = executor_of(work.target).put_back(work) if work.steps else []
+    except DefiniteNo as error:
+        rollback_errors = [error.sentence]
+    fail(work, refusals=rollback_errors)
 
 
 def _target(work: Work) -> Target:
@@ -122,6 +123,6 @@ def _target(work: Work) -> Target:
         return work.target
     except Target.DoesNotExist:
         raise DefiniteNo(
-            f"{work.deployment.environment} has no target, so there is no way to reach it. Set how "
-            "it is reached."
+            f"{work.deployment.environment} has no deployment target. Configure one in the "
+            "environment's settings."
         ) from None

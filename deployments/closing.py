@@ -1,4 +1,4 @@
-"""What retiring an environment and archiving a project have in common."""
+"""Helpers shared by retiring an environment and archiving a project."""
 
 from collections.abc import Collection
 
@@ -16,33 +16,34 @@ _NAMED = 5
 
 
 def refuse_under_way(environments: Collection[Environment], project: Project | None = None) -> None:
-    """Let people bring to an end what they asked for there. The environments are locked.
+    """Require that the locked environments have no unfinished work.
 
     Args:
-        project: where all of it ends, retraining of its models included.
+        project: also check this project's retraining requests.
 
     Raises:
-        WrongMoment: with what has not ended.
+        WrongMoment: work is unfinished. The message lists it.
     """
     requests = ChangeRequest.objects.filter(environment__in=environments)
-    # A review that nobody does any more would hold the project's other changes for good.
-    owed = Q(review__isnull=False, review__reviewed_at=None)
-    under_way = requests.filter(Q(state__in=UNDER_WAY) | owed).order_by("number")
-    left = [each.label for each in under_way[: _NAMED + 1]]
+    # An emergency review that can no longer be done would block the project's other changes
+    # forever.
+    review_pending = Q(review__isnull=False, review__reviewed_at=None)
+    in_progress = requests.filter(Q(state__in=UNDER_WAY) | review_pending).order_by("number")
+    labels = [request.label for request in in_progress[: _NAMED + 1]]
     if project is not None:
-        trained = RetrainingRequest.objects.open().filter(model__registry__project=project)
-        left += [each.label for each in trained.order_by("pk")[: _NAMED + 1]]
-    if left:
-        more = " and others" if len(left) > _NAMED else ""
+        retraining = RetrainingRequest.objects.open().filter(model__registry__project=project)
+        labels += [request.label for request in retraining.order_by("pk")[: _NAMED + 1]]
+    if labels:
+        more = " and others" if len(labels) > _NAMED else ""
         raise WrongMoment(
-            f"{', '.join(left[:_NAMED])}{more} did not come to an end yet. Withdraw what is not wanted "
-            "any more, review emergencies, and wait for what has begun."
+            f"Still in progress: {', '.join(labels[:_NAMED])}{more}. Withdraw requests that are "
+            "no longer needed, review emergency changes, and wait for running deployments."
         )
 
 
-def forget_findings(environments: Collection[Environment], why: str) -> None:
-    """Close what was found there and end the observation: nobody looks at what runs there any more."""
+def forget_findings(environments: Collection[Environment], reason: str) -> None:
+    """Resolve the environments' findings and stop observing their live state."""
     for finding in Finding.objects.unsettled().filter(environment__in=environments, model=None):
-        close_finding(finding, why)
+        close_finding(finding, reason)
     for environment in environments:
-        end_observation(environment, reason=why)
+        end_observation(environment, reason=reason)

@@ -1,7 +1,7 @@
-"""Ask a target, without effect, whether it would take a change request, before people are asked to sign.
+"""Dry-run a change request against its target before approvals are requested.
 
-As the carry-out does it: a short transaction to take the question up, none while somebody outside is asked,
-a short one to write the answer down. A worker that dies leaves a question that is due again.
+One short transaction claims the dry run and another stores the result. None is open during the
+external call. If the worker dies, the dry run becomes due again.
 """
 
 import structlog
@@ -16,25 +16,25 @@ from releases.dry_run import DryRunResult
 from releases.models import ChangeRequest
 
 QUIET_SECONDS = 30
-"""After a target gave no answer, nobody else waits for it for so long."""
+"""How long to skip dry runs for a target after it failed to respond."""
 
 log = structlog.get_logger(__name__)
 
 
 def dry_run(number: int) -> None:
-    """Ask about one change request, if its answer is due."""
+    """Run the change request's dry run if it is due."""
     change_request = take_up_dry_run(number)
     if change_request is None:
         return
-    result, sentence = _ask(change_request)
-    note_dry_run(change_request, result=result, sentence=sentence)
+    result, message = _ask(change_request)
+    note_dry_run(change_request, result=result, sentence=message)
 
 
 def _ask(change_request: ChangeRequest) -> tuple[DryRunResult, str]:
-    silent = f"silent-target:{change_request.environment_id}"
-    said = cache.get(silent)
-    if said:
-        return DryRunResult.NO_ANSWER, said
+    cache_key = f"silent-target:{change_request.environment_id}"
+    cached_error = cache.get(cache_key)
+    if cached_error:
+        return DryRunResult.NO_ANSWER, cached_error
     try:
         target = Target.objects.select_related("cluster", "environment__project").get(
             environment_id=change_request.environment_id
@@ -43,8 +43,8 @@ def _ask(change_request: ChangeRequest) -> tuple[DryRunResult, str]:
     except DefiniteNo as refusal:
         return DryRunResult.REFUSED, refusal.sentence
     except NoAnswer as silence:
-        cache.set(silent, silence.sentence, QUIET_SECONDS)
+        cache.set(cache_key, silence.sentence, QUIET_SECONDS)
         return DryRunResult.NO_ANSWER, silence.sentence
     except Exception as error:
         log.exception("dry_run_stumbled", change_request=change_request.number)
-        return DryRunResult.NO_ANSWER, f"Gatehouse stumbled over a {type(error).__name__}."
+        return DryRunResult.NO_ANSWER, f"An internal error occurred ({type(error).__name__})."

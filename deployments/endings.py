@@ -1,6 +1,6 @@
-"""How a deployment ends, or turns back before: its state, its change request's and their events together.
+"""State transitions that end or roll back a deployment, together with its change request and events.
 
-These are no actions. An action calls them inside its own transaction, on a deployment that it got from
+Actions call these inside their own transaction, on a deployment from
 ``Deployment.objects.lock_with_request``.
 """
 
@@ -35,41 +35,47 @@ from releases.marking import mark_for_evaluation
 from releases.states import ChangeRequestState
 
 TIME_TO_PUT_BACK = timedelta(minutes=5)
-"""However little of the attempt's time is left."""
+"""The minimum time allowed for a rollback, however close the deployment is to its deadline."""
 UNBOUND_SHOWN_FOR = 20
-"""Deployments after which an artifact that the target binds no more is not said to run there."""
+"""The number of deployments after which an unbound artifact is no longer listed as deployed."""
 
 
 def succeed(deployment: Deployment, *, what: str) -> None:
-    """Everything was carried out, and ``what`` was verified or vouched for."""
-    change_request, portal = deployment.change_request, the_portal()
+    """End the deployment as succeeded. ``what`` summarizes what was verified or reported."""
+    change_request, system_user = deployment.change_request, the_portal()
     if change_request.state == ChangeRequestState.DEPLOYING:
-        progress.verify(change_request, by=portal)
+        progress.verify(change_request, by=system_user)
     _close(deployment, DeploymentState.SUCCEEDED)
     _mark_replaced(deployment)
-    standing = Finding.objects.unsettled().filter(environment=deployment.environment)
-    for finding in standing.filter(kind=NOT_TAKEN_BACK.name):
-        close_finding(finding, "Something arrived there and holds.")
-    record(DeploymentEvent.SUCCEEDED, subject=deployment, by=portal)
-    progress.finish(change_request, by=portal, what=plain(what))
+    unresolved = Finding.objects.unsettled().filter(environment=deployment.environment)
+    for finding in unresolved.filter(kind=NOT_TAKEN_BACK.name):
+        close_finding(finding, "A later deployment succeeded.")
+    record(DeploymentEvent.SUCCEEDED, subject=deployment, by=system_user)
+    progress.finish(change_request, by=system_user, what=plain(what))
     order_aliases(
         deployment.environment, change_request.release_id, change_request=change_request.number
     )
     protect_after_setup(change_request.project_id)
-    mark_for_evaluation(Q(environment=deployment.environment_id))  # they have another champion now
+    mark_for_evaluation(
+        Q(environment=deployment.environment_id)
+    )  # the environment has a new champion
     nudge_next(deployment.environment_id)
 
 
 def _mark_replaced(deployment: Deployment) -> None:
-    """Mark those of which nothing is left there. One that somebody has locked is marked the next time."""
-    place = deployment.environment_id
-    bindings = WorkloadBinding.objects.filter(target__environment=place)
+    """Mark earlier deployments that are fully replaced. Locked rows are marked next time."""
+    environment_id = deployment.environment_id
+    bindings = WorkloadBinding.objects.filter(target__environment=environment_id)
     bound = set(bindings.values_list("artifact__name", flat=True))
-    arrived = Deployment.objects.filter(environment=place, state=DeploymentState.SUCCEEDED)
-    newest = list(arrived.values_list("pk", flat=True)[:UNBOUND_SHOWN_FOR])
+    succeeded = Deployment.objects.filter(
+        environment=environment_id, state=DeploymentState.SUCCEEDED
+    )
+    newest = list(succeeded.values_list("pk", flat=True)[:UNBOUND_SHOWN_FOR])
     since = newest[-1] if len(newest) == UNBOUND_SHOWN_FOR else 0
-    in_effect = deployments_in_effect(place, bound=bound, since=since)
-    earlier = Deployment.objects.filter(environment=place, replaced_by=None, pk__lt=deployment.pk)
+    in_effect = deployments_in_effect(environment_id, bound=bound, since=since)
+    earlier = Deployment.objects.filter(
+        environment=environment_id, replaced_by=None, pk__lt=deployment.pk
+    )
     replaced = earlier.exclude(pk__in=in_effect).select_for_update(skip_locked=True, no_key=True)
     Deployment.objects.filter(pk__in=list(replaced.values_list("pk", flat=True))).update(
         replaced_by=deployment.pk
@@ -77,16 +83,16 @@ def _mark_replaced(deployment: Deployment) -> None:
 
 
 def is_touched(deployment: Deployment) -> bool:
-    """Return whether something may have been applied to a cluster."""
+    """Return whether a change may have been applied to the cluster."""
     return bool(_touched(deployment))
 
 
 def turn_back(deployment: Deployment, *, why: str) -> None:
-    """From here on what ran before is put back; the row is left unsaved.
+    """Prepare the rollback. The caller saves the deployment.
 
-    There is a step for every workload whose apply was made, or may have been: its answer was not seen.
+    Adds a step for each workload whose apply succeeded or has an unknown result.
     """
-    touched = _touched(deployment)
+    applied = _touched(deployment)
     deployment.reason = plain(why)
     deployment.tries = 0
     deployment.give_up_at = max(deployment.give_up_at, timezone.now() + TIME_TO_PUT_BACK)
@@ -98,9 +104,9 @@ def turn_back(deployment: Deployment, *, why: str) -> None:
             position=last + number,
             verb=StepVerb.PUT_BACK,
             workload=step.workload,
-            title=f"Put {step.workload} back to what ran before",
+            title=f"Roll back {step.workload} to the previous version",
         )
-        for number, step in enumerate(touched, start=1)
+        for number, step in enumerate(applied, start=1)
     )
     record(
         DeploymentEvent.PUTTING_BACK,
@@ -112,43 +118,44 @@ def turn_back(deployment: Deployment, *, why: str) -> None:
 
 
 def _touched(deployment: Deployment) -> list[DeploymentStep]:
-    perhaps = [StepState.DONE, StepState.RUNNING]
-    return list(deployment.steps.filter(verb=StepVerb.APPLY, state__in=perhaps))
+    states = [StepState.DONE, StepState.RUNNING]
+    return list(deployment.steps.filter(verb=StepVerb.APPLY, state__in=states))
 
 
 def fail(deployment: Deployment, *, why: str, in_their_words: str = "") -> None:
-    """A definite no.
+    """End the deployment as failed.
 
     Args:
-        why: goes into the audit entries, so it names nobody.
-        in_their_words: what a person or an executor wrote; shown, but kept out of the entries.
+        why: written to the audit log, so it must not contain personal data.
+        in_their_words: a comment from a user or executor. It is displayed but not written to the
+            audit log.
     """
-    why, portal = plain(why), the_portal()
+    why, system_user = plain(why), the_portal()
     reason = plain(f"{why} {in_their_words}")
     _close(deployment, DeploymentState.FAILED, reason=reason)
     close_open_steps(deployment, reason)
     _take_back(deployment)
-    record(DeploymentEvent.FAILED, subject=deployment, by=portal, outcome="failure", why=why)
+    record(DeploymentEvent.FAILED, subject=deployment, by=system_user, outcome="failure", why=why)
     end = progress.abort if deployment.by_freeze else progress.fail
-    end(deployment.change_request, by=portal, why=why)
+    end(deployment.change_request, by=system_user, why=why)
     nudge_next(deployment.environment_id)
 
 
 def give_up(deployment: Deployment, *, why: str) -> None:
-    """Nobody could tell."""
-    why, portal = plain(why), the_portal()
-    was_refused = bool(deployment.reason)  # silence takes nothing back
+    """End the deployment as errored, which means its outcome is unknown."""
+    why, system_user = plain(why), the_portal()
+    was_rolling_back = bool(deployment.reason)  # an outage alone does not trigger a rollback
     _close(deployment, DeploymentState.ERRORED, reason=why)
     close_open_steps(deployment, why)
-    if was_refused:
+    if was_rolling_back:
         _take_back(deployment)
-    record(DeploymentEvent.ERRORED, subject=deployment, by=portal, outcome="error", why=why)
-    progress.give_up(deployment.change_request, by=portal, why=why)
+    record(DeploymentEvent.ERRORED, subject=deployment, by=system_user, outcome="error", why=why)
+    progress.give_up(deployment.change_request, by=system_user, why=why)
     nudge_next(deployment.environment_id)
 
 
 def close_open_steps(deployment: Deployment, why: str) -> None:
-    """The step that was being done failed; those that never began are skipped."""
+    """Mark running steps as failed and pending steps as skipped."""
     now = timezone.now()
     steps = deployment.steps
     steps.filter(state=StepState.RUNNING).update(
@@ -158,7 +165,7 @@ def close_open_steps(deployment: Deployment, why: str) -> None:
 
 
 def _take_back(deployment: Deployment) -> None:
-    """Have the way back asked for, if it had arrived and did not hold, and its policy says so."""
+    """Queue an automatic rollback request if verification failed and the policy enables it."""
     evaluated = evaluated_policy(deployment.change_request)
     if deployment.by_freeze or evaluated is None:
         return

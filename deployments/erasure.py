@@ -1,4 +1,4 @@
-"""What this app erases of a person: what they said about deployments that waited for their word."""
+"""Erase the comments that a user wrote when reporting deployment results."""
 
 from audit.models import Event
 from audit.privacy.erasers import Erased
@@ -8,15 +8,16 @@ from deployments.audit_events import DeploymentEvent
 from deployments.models import Deployment, DeploymentStep, StepVerb
 
 
-def erase(person: User) -> Erased:
-    """The result stays; the words that came with it go."""
+def erase(user: User) -> Erased:
+    """Erase the user's comments and keep the results."""
     events = Event.objects.filter(
-        actor=person.pseudonym, type=str(DeploymentEvent.ATTESTED)
+        actor=user.pseudonym, type=str(DeploymentEvent.ATTESTED)
     ).values_list("facts__object__id", flat=True)
-    # Whoever records past the portal may name anything; what names no deployment stops no erasure.
-    attested = [each for each in events if type(each) is int]
+    # Events written directly to the database may hold any ID. An invalid one must not stop the
+    # erasure.
+    attested = [event for event in events if type(event) is int]
     deployments = Deployment.objects.filter(pk__in=attested)
     steps = DeploymentStep.objects.filter(deployment__in=deployments, verb=StepVerb.ATTEST)
-    said = steps.exclude(sentence=ERASED).update(sentence=ERASED)
+    erased_count = steps.exclude(sentence=ERASED).update(sentence=ERASED)
     deployments.exclude(reason="").update(reason=ERASED)
-    return Erased({"attestations": said})
+    return Erased({"attestations": erased_count})

@@ -1,27 +1,27 @@
-"""What the act may refuse, in the words of the domain."""
+"""Domain errors for targets and deployments."""
 
 from catalog.errors import InvalidInput, NotPermitted, WrongMoment
 
 
 class TargetRefused(InvalidInput):
-    """The target, binding or cluster cannot be like this."""
+    """The target, binding or cluster is invalid."""
 
     code = "target_refused"
 
 
 class BeingCarriedOut(WrongMoment):
-    """The target may not change under a deployment that uses it."""
+    """The target cannot change while a deployment is using it."""
 
     code = "being_carried_out"
 
 
 class NotWaiting(WrongMoment):
-    """The deployment does not wait for a word from outside, or it has had it."""
+    """The deployment is not waiting for a result, or has already received one."""
 
     code = "not_waiting"
 
 
 class CallbackRefused(NotPermitted):
-    """The token is not the one that was given out for this deployment."""
+    """The callback token does not belong to this deployment."""
 
     code = "callback_refused"

@@ -1,4 +1,4 @@
-"""Somebody knows of a finding and lets it be, for good or until a date."""
+"""Accept the risk of a finding, indefinitely or until a date."""
 
 from datetime import datetime, timedelta
 
@@ -23,27 +23,29 @@ LONGEST = timedelta(days=365)
 def accept_finding(
     finding: Finding, *, reason: str, until: datetime | None = None, by: User
 ) -> Finding:
-    """Accept what runs there as it is now. It is open again when that time is over, or anything else runs.
+    """Accept the finding. It reopens when the acceptance expires or the live state changes.
 
     Raises:
         NotPermitted: without ``deploy_to_environment``.
-        WrongMoment: it is over, or about a model, which is settled instead.
-        InvalidInput: no reason, or a time that has passed or is too far away.
+        WrongMoment: the finding is resolved, or is a model registry finding.
+        InvalidInput: the reason is empty, or ``until`` is in the past or too far ahead.
     """
     environment = locked(finding.environment) if finding.environment else None
     require_on(finding, Permission.DEPLOY, by)
     if finding.model_id is not None or environment is None:
-        raise WrongMoment("What changed in MLflow is settled, with a comment, and not accepted.")
+        raise WrongMoment(
+            "Model registry findings cannot be accepted. Resolve the finding with a comment instead."
+        )
     row = Finding.objects.select_related("project").get(pk=finding.pk)
     row.environment = environment
     if row.state == FindingState.SETTLED:
-        raise WrongMoment("The finding is over; there is nothing left to accept.")
+        raise WrongMoment("Cannot accept the finding because it is already resolved.")
     reason = check_text("reason", reason, longest=LONGEST_REASON).strip()
     if not reason:
-        raise InvalidInput.of("reason", "Say why it may be so.")
+        raise InvalidInput.of("reason", "Enter a reason for accepting the risk.")
     now = timezone.now()
     if until is not None and not now < until <= now + LONGEST:
-        raise InvalidInput.of("until", f"Name a time within the next {LONGEST.days} days.")
+        raise InvalidInput.of("until", f"Enter a time within the next {LONGEST.days} days.")
     row.state, row.settled_at, row.settled_by = FindingState.ACCEPTED, now, by
     row.comment, row.accepted_until, row.owner = reason, until, by
     row.save()

@@ -1,4 +1,4 @@
-"""Say where an artifact runs: which container an image, which InferenceService a model."""
+"""Bind an image to a container, or a model to an InferenceService."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -24,7 +24,7 @@ from deployments.target_lock import lock_target, refuse_while_carried_out
 @storable("BindingSpec")
 @dataclass(frozen=True, kw_only=True)
 class BindingSpec:
-    """Where an artifact runs; of the fields after ``adopt`` each kind of workload takes its own."""
+    """The settings of a binding. The fields after ``adopt`` depend on the workload kind."""
 
     workload: str
     workload_kind: str = WorkloadKind.DEPLOYMENT
@@ -43,14 +43,14 @@ class BindingSpec:
 def add_binding(
     environment: Environment, artifact: Artifact, spec: BindingSpec, *, by: User
 ) -> WorkloadBinding:
-    """Bind an image to a container, or a model to an InferenceService, in the environment's target.
+    """Add a binding to the environment's deployment target.
 
     Raises:
         NotPermitted: without ``manage_project``.
-        BeingCarriedOut: a deployment to the environment is unfinished.
-        TargetRefused, InvalidInput: a field does not fit.
-        AlreadyExists: the container runs, or the service serves, another artifact already.
-        ApprovalRequired: the change needs a second person and was saved as a proposal.
+        BeingCarriedOut: a deployment to the environment is in progress.
+        TargetRefused, InvalidInput: a field is invalid.
+        AlreadyExists: the container or service is already bound to an artifact.
+        ApprovalRequired: the change needs a second user's approval and was saved as a proposal.
     """
     target = lock_target(environment)
     require(Permission.MANAGE_PROJECT, by, target.environment.project)
@@ -61,8 +61,10 @@ def add_binding(
     _check_artifact(artifact, target.environment, kind)
     binding = _bound(target, artifact, kind, spec)
     _check(binding, kind, target)
-    taken = f"{binding.place} is bound to an artifact already; remove that first."
-    with refusing_duplicates("container" if binding.container else "workload", taken):
+    duplicate_message = (
+        f"{binding.place} is already bound to an artifact. Remove that binding first."
+    )
+    with refusing_duplicates("container" if binding.container else "workload", duplicate_message):
         binding.save(force_insert=True)
     review_target_change(
         target,
@@ -88,7 +90,7 @@ def add_binding(
 def _bound(
     target: Target, artifact: Artifact, kind: BoundWorkload, spec: BindingSpec
 ) -> WorkloadBinding:
-    """Take from the spec what its kind needs, and nothing else."""
+    """Build an unsaved binding from the fields that apply to its workload kind."""
     binding = WorkloadBinding(
         target=target,
         artifact=artifact,
@@ -105,10 +107,12 @@ def _bound(
 
 def _check_artifact(artifact: Artifact, environment: Environment, kind: BoundWorkload) -> None:
     if artifact.project_id != environment.project_id:
-        raise TargetRefused.of("artifact", "This project has no such artifact.")
+        raise TargetRefused.of("artifact", "The artifact does not belong to this project.")
     if artifact.kind != kind.artifact_kind:
-        what = artifact.get_kind_display().lower()
-        raise TargetRefused.of("artifact", f"{artifact.name} is a {what}; {kind.rule}.")
+        kind_label = artifact.get_kind_display().lower()
+        raise TargetRefused.of(
+            "artifact", f"Cannot bind {artifact.name} ({kind_label}) because {kind.rule}."
+        )
 
 
 def _check(binding: WorkloadBinding, kind: BoundWorkload, target: Target) -> None:
@@ -118,11 +122,11 @@ def _check(binding: WorkloadBinding, kind: BoundWorkload, target: Target) -> Non
 
 
 def _refuse_namesake(binding: WorkloadBinding, target: Target) -> None:
-    """The steps and pages tell workloads by their names."""
+    """Require unique workload names, because steps and pages identify workloads by name."""
     others = target.bindings.filter(workload=binding.workload)
     if others.exclude(workload_kind=binding.workload_kind).exists():
         raise TargetRefused.of(
             "workload",
-            f"A workload of another kind is called {binding.workload} in this target already; give one "
-            "of them another name.",
+            f"This target already has a workload of another kind named {binding.workload}. Rename "
+            "one of them.",
         )

@@ -1,4 +1,4 @@
-"""Nothing new comes in a project any more: no versions, no changes, no looking at clusters and registries."""
+"""Archive a project: block new versions and changes, and stop monitoring clusters and registries."""
 
 from django.utils import timezone
 
@@ -16,35 +16,37 @@ from deployments.closing import forget_findings, refuse_under_way
 
 @reviewed_action("archive_project")
 def archive_project(project: Project, *, reason: str, by: User) -> Project:
-    """Archive it and retire its environments. Whoever saw it goes on seeing it.
+    """Archive the project and retire its environments. Members keep read access.
 
     Raises:
         NotPermitted: without ``manage_project``.
-        InvalidInput: there is no reason.
-        WrongMoment: it is archived already, or something is under way there.
-        ApprovalRequired: the change needs a second person and was saved as a proposal.
+        InvalidInput: the reason is empty.
+        WrongMoment: the project is already archived, or has changes in progress.
+        ApprovalRequired: the change needs a second user's approval and was saved as a proposal.
     """
     project = locked(project)
     environments = list(project.environments.in_use().select_for_update(no_key=True).order_by("pk"))
     require(Permission.MANAGE_PROJECT, by, project)
-    why = check_reason(reason, ask="Say why it is not needed any more.")
+    cleaned_reason = check_reason(reason, ask="Enter a reason for archiving the project.")
     if project.archived_at is not None:
-        raise WrongMoment(f"{project} is archived already.")
+        raise WrongMoment(f"{project} is already archived.")
     refuse_under_way(environments, project)
     if affected := [environment for environment in environments if environment.protected]:
         require_second_person(
             summary=f"Archive {project.slug} and stop monitoring its environments",
             before={"state": "in use"},
-            after={"state": "archived", "reason": why},
+            after={"state": "archived", "reason": cleaned_reason},
             permission=Permission.MANAGE_PROJECT,
             project=project,
             environments=affected,
         )
     project.archived_at = timezone.now()
     project.save(update_fields=["archived_at"])
-    # By the same moment they are found again when the project is brought back.
+    # Unarchiving finds these environments by the shared timestamp.
     project.environments.in_use().update(retired_at=project.archived_at)
     sync_grants(project)
-    record(CatalogEvent.PROJECT_ARCHIVED, subject=project, by=by, private={"reason": why})
+    record(
+        CatalogEvent.PROJECT_ARCHIVED, subject=project, by=by, private={"reason": cleaned_reason}
+    )
     forget_findings(environments, "The project was archived.")
     return project

@@ -1,4 +1,4 @@
-"""Ask for a test of a target."""
+"""Request a connection test for a deployment target."""
 
 from django.db import transaction
 
@@ -15,23 +15,21 @@ from deployments.testing import want_test
 
 @transaction.atomic(durable=True)
 def ask_target(environment: Environment, *, prepare: bool = False, by: User) -> None:
-    """Let a worker ask whether the portal can work there. Only what is prepared has an entry in the log.
+    """Queue a connection test. An audit event is recorded only with ``prepare``.
 
     Args:
-        environment: whose target is tested.
-        prepare: whether a namespace that is missing is to be made, if the cluster lets the portal.
-        by: somebody with ``manage_project``.
+        prepare: create the namespace if it is missing and the cluster allows it.
 
     Raises:
         NotPermitted: without ``manage_project``.
-        TargetRefused: there is no target yet.
+        TargetRefused: the environment has no target.
     """
     environment = locked(environment)
     require(Permission.MANAGE_PROJECT, by, environment.project)
     target = Target.objects.filter(environment=environment).first()
     if target is None:
-        raise TargetRefused("There is no target yet. Set it first.")
+        raise TargetRefused("The environment has no deployment target. Configure one first.")
     want_test(target, prepare=prepare)
     if prepare:
-        what = executor_of(target).in_words(target)
-        record(DeploymentEvent.TARGET_PREPARED, subject=target, by=by, what=what)
+        description = executor_of(target).in_words(target)
+        record(DeploymentEvent.TARGET_PREPARED, subject=target, by=by, what=description)

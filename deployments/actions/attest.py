@@ -1,4 +1,4 @@
-"""Report the result of a manual deployment, or answer a post-deploy check that asks a person."""
+"""Report the result of a manual deployment or of a manual verification."""
 
 from django.db import transaction
 
@@ -21,22 +21,24 @@ from releases.duties.involvement import require_independent_verifier
 def attest(
     deployment_id: int, *, result: str, comment: str = "", step: int | None = None, by: User
 ) -> Deployment:
-    """End a deployment by hand, or answer a check that asks for a person's word.
+    """Record the result of a manual deployment or a manual verification.
 
-    Any person who may deploy there may attest. So may the service account whose run used the approval.
+    Any user with the deploy permission can report it, as can the service account whose pipeline run
+    used the approval.
 
     Args:
-        step: the id of the check's step that ``by`` has looked at, if they say which.
+        step: the ID of the verification step that the result is for, if known.
 
     Raises:
-        NotFound: there is no such deployment.
+        NotFound: the deployment does not exist.
         NotPermitted: without ``deploy_to_environment``, or the caller is any other service account.
-        SelfApproval: in a protected environment, the user would pass the verification of their own change.
-        NotWaiting: it is neither by hand nor at such a check, or has ended.
-        InvalidInput: the result or the comment does not fit.
+        SelfApproval: in a protected environment, the user would pass the verification of their own
+            change.
+        NotWaiting: the deployment is not waiting for a result.
+        InvalidInput: the result or the comment is invalid.
     """
     if not Deployment.objects.filter(pk=deployment_id).exists():
-        raise NotFound("There is no such deployment.")
+        raise NotFound("The deployment does not exist.")
     deployment = Deployment.objects.lock_with_request(deployment_id)
     if not by.is_person and by.pk == deployment.change_request.run_account_id:
         require(Permission.SUBMIT_CHANGE, by, deployment.environment)
@@ -45,15 +47,15 @@ def attest(
     require(Permission.DEPLOY, by, deployment.environment)
     if not by.is_person:
         raise NotPermitted(
-            "Only a person can attest, or the pipeline run that used the approval at the gate."
+            "Only a user, or the pipeline run that used the approval, can report the result."
         )
-    asked = _asked(deployment)
-    if step is not None and (asked is None or asked.pk != step):
+    pending_step = _asked(deployment)
+    if step is not None and (pending_step is None or pending_step.pk != step):
         raise NotWaiting(
-            "Somebody has answered that, or its time is over. Look at what is asked now."
+            "This verification is already complete or has timed out. Reload the page to see the current step."
         )
-    if asked is not None:
-        _answer(deployment, asked, result, comment, by=by)
+    if pending_step is not None:
+        _answer(deployment, pending_step, result, comment, by=by)
     else:
         record_manual_result(deployment, result, comment, by=by)
     return deployment
@@ -71,34 +73,34 @@ def record_manual_result(deployment: Deployment, result: str, comment: str, *, b
             f"The {deployment.audit_object['label']} is {deployment.get_state_display().lower()}; "
             "a result can only be reported for an unfinished deployment to a manual target."
         )
-    outcome, said = checked(result, comment)
+    outcome, cleaned_comment = checked(result, comment)
     take(
         deployment,
         outcome,
-        said,
+        cleaned_comment,
         event=DeploymentEvent.ATTESTED,
         by=by,
-        who="A person" if by.is_person else "The pipeline",
+        who="A user" if by.is_person else "The pipeline",
     )
 
 
 def _asked(deployment: Deployment) -> DeploymentStep | None:
     if deployment.state != DeploymentState.RUNNING or deployment.reason:
         return None
-    begun = deployment.steps.filter(verb=StepVerb.VERIFY, state=StepState.RUNNING)
-    return next((step for step in begun if waits_for_word(step.record)), None)
+    running_steps = deployment.steps.filter(verb=StepVerb.VERIFY, state=StepState.RUNNING)
+    return next((step for step in running_steps if waits_for_word(step.record)), None)
 
 
 def _answer(
     deployment: Deployment, step: DeploymentStep, result: str, comment: str, *, by: User
 ) -> None:
-    """Write it where the worker looks; it goes on, or puts back what ran before."""
-    outcome, said = checked(result, comment)
+    """Store the result on the step and resume the deployment, which continues or rolls back."""
+    outcome, cleaned_comment = checked(result, comment)
     if outcome == Result.SUCCEEDED:
         require_independent_verifier(deployment.change_request, by)
     step.record = {**step.record, WORD: str(outcome)}
     step.save(update_fields=["record"])
-    deployment.try_again_at = None  # its time has come
+    deployment.try_again_at = None  # resume immediately
     deployment.save(update_fields=["try_again_at"])
     nudge(deployment.change_request_id)
     record(
@@ -106,7 +108,7 @@ def _answer(
         subject=deployment,
         by=by,
         outcome="success" if outcome == Result.SUCCEEDED else "failure",
-        private={"comment": said},
+        private={"comment": cleaned_comment},
         check=title_of(step.record[CHECK]),
         result=str(outcome),
     )

@@ -1,4 +1,4 @@
-"""A definite no: from here on the work is to let what ran before run on."""
+"""Start rolling back a deployment after a permanent failure."""
 
 from django.db import transaction
 
@@ -9,18 +9,18 @@ from deployments.models import Deployment
 
 @transaction.atomic(durable=True)
 def begin_putting_back(work: Work, *, why: str, by_freeze: bool = False) -> None:
-    """Write down the reason and one step per workload that was applied to; safe to repeat.
+    """Store the reason and add a rollback step for each changed workload. Idempotent.
 
     Args:
-        by_freeze: it is no fault of the change: a freeze began.
+        by_freeze: the rollback is caused by a freeze, not by the change itself.
 
     Raises:
-        LeaseLost: another worker holds it.
+        LeaseLost: another worker holds the lease.
     """
     deployment = Deployment.objects.lock_with_request(work.deployment.pk)
     work.still_leased(deployment)
     if deployment.reason:
-        return  # taken over from a worker that had begun
+        return  # a previous worker already started the rollback
     turn_back(deployment, why=why)
     deployment.by_freeze = by_freeze
     deployment.save()

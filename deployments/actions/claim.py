@@ -1,4 +1,4 @@
-"""Take up a change request that waits to be carried out, or one whose worker fell silent."""
+"""Claim a queued change request, or a deployment whose lease has expired."""
 
 from datetime import timedelta
 
@@ -30,18 +30,20 @@ WITHOUT_TARGET = timedelta(minutes=10)
 
 @transaction.atomic(durable=True)
 def claim(number: int, *, worker: str) -> Work | None:
-    """Give this worker the lease, or None when there is nothing for it to do now.
+    """Acquire the lease for this worker. Return None if there is no work to do now.
 
-    A request without clearance stays queued; the deployment that ends wakes the next one.
+    A request without clearance stays queued. When a deployment ends, it enqueues the next request.
     """
     change_request = lock_for_start(number)
     if change_request is None:
         return None
     holder = unique_holder(worker)
-    busy = Deployment.objects.unfinished().filter(environment=change_request.environment).first()
-    if busy is not None:
-        # What a backup was in the middle of may have ended long ago, and newer work may run there.
-        return None if why_nothing_begins() else _take_over(busy, change_request, holder)
+    unfinished = (
+        Deployment.objects.unfinished().filter(environment=change_request.environment).first()
+    )
+    if unfinished is not None:
+        # After a restore, a deployment that looks unfinished may have been superseded long ago.
+        return None if why_nothing_begins() else _take_over(unfinished, change_request, holder)
     if change_request.state != ChangeRequestState.QUEUED:
         return None
     return start_if_cleared(change_request, check_clearance(change_request), holder=holder)
@@ -64,11 +66,11 @@ def lock_for_start(number: int) -> ChangeRequest | None:
 def start_if_cleared(
     change_request: ChangeRequest, clearance: Clearance, *, holder: str = ""
 ) -> Work | None:
-    """Start the deployment of a queued request, or update its state and wake the one that goes first.
+    """Start the deployment of a queued request, or update its state and enqueue the request ahead of it.
 
     Args:
         change_request: from ``lock_for_start``.
-        clearance: checked since it was locked.
+        clearance: checked after the request was locked.
         holder: the worker that takes the lease. Without one, any worker continues the deployment.
     """
     if clearance.blocked_by is not None:
@@ -78,7 +80,7 @@ def start_if_cleared(
         nudge_next(change_request.environment_id)
         return None
     if not clearance.granted:
-        nudge_reevaluation(change_request.number)  # which expires it
+        nudge_reevaluation(change_request.number)  # the re-evaluation expires the request
         return None
     work = _begin(change_request, holder)
     if is_deployed_manually(change_request):
@@ -98,11 +100,11 @@ def _wake(number: int) -> None:
 
 def _begin(change_request: ChangeRequest, holder: str) -> Work:
     target = Target.objects.filter(environment_id=change_request.environment_id).first()
-    allowed = executor_of(target).allowed(target) if target else WITHOUT_TARGET
+    timeout = executor_of(target).allowed(target) if target else WITHOUT_TARGET
     deployment = Deployment.objects.create(
         change_request=change_request,
         environment=change_request.environment,
-        give_up_at=timezone.now() + allowed,
+        give_up_at=timezone.now() + timeout,
         lease_holder=holder,
         lease_until=lease_end() if holder else timezone.now(),
     )
@@ -125,7 +127,7 @@ def _begin(change_request: ChangeRequest, holder: str) -> Work:
 
 
 def _take_over(deployment: Deployment, change_request: ChangeRequest, holder: str) -> Work | None:
-    """Go on where another worker stopped, if it did and the time has come."""
+    """Take over a deployment if its lease has expired and its next attempt is due."""
     now = timezone.now()
     if (
         deployment.change_request_id != change_request.pk
@@ -138,17 +140,17 @@ def _take_over(deployment: Deployment, change_request: ChangeRequest, holder: st
         pk=deployment.pk
     )
     if deployment.state != DeploymentState.RUNNING or deployment.lease_until > timezone.now():
-        return None  # its worker lives after all
-    silent = deployment.worker
+        return None  # its worker renewed the lease in the meantime
+    previous_worker = deployment.worker
     deployment.change_request = change_request
     deployment.environment = change_request.environment
     deployment_lease(deployment).acquire(holder, try_again_at=None)
-    if silent:
+    if previous_worker:
         record(
             DeploymentEvent.TAKEN_OVER,
             subject=deployment,
             by=the_portal(),
             worker=deployment.worker,
-            from_worker=silent,
+            from_worker=previous_worker,
         )
     return Work(deployment)

@@ -17,7 +17,7 @@ def come_back_later(work: Work, at: datetime) -> None:
     """Release the lease and set a timer. If the timer is lost, the sweep resumes the deployment.
 
     Raises:
-        LeaseLost: another worker holds it.
+        LeaseLost: another worker holds the lease.
     """
     rows = Deployment.objects.select_for_update(of=("self",), no_key=True)
     deployment = work.still_leased(rows.get(pk=work.deployment.pk))

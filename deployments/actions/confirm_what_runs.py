@@ -1,4 +1,4 @@
-"""After a restore somebody looked at what runs, and changes may be carried out again."""
+"""Confirm the live state after a database restore, so that deployments can resume."""
 
 from django.db import transaction
 from django.db.models import Q
@@ -22,48 +22,46 @@ from releases.marking import mark_for_evaluation
 from releases.progress import move
 from releases.states import Verb
 
-_UNKNOWN = (
-    "The database was restored from a backup meanwhile, so nobody can tell what became of it."
-)
+_UNKNOWN = "The outcome is unknown because the database was restored from a backup."
 _OVERTAKEN = (
-    "It was asked for before the backup from which the database was restored, and overtaken since."
+    "The request was submitted before the restored backup was taken, and has since been superseded."
 )
 
 
 @transaction.atomic(durable=True)
 def confirm_what_runs(*, by: User) -> str:
-    """Let changes be carried out again, but for those that newer work has overtaken.
+    """Resume deployments, and withdraw change requests that have been superseded.
 
     Returns:
-        What that came to, as a sentence.
+        A summary message.
 
     Raises:
-        NotPermitted: the account does not administer the portal.
-        WrongMoment: nothing waits for it.
+        NotPermitted: the user is not an administrator.
+        WrongMoment: no restore is awaiting confirmation.
     """
     alarms = Alarm.objects.select_for_update().filter(kind=AlarmKind.RESTORED, lifted_at=None)
     is_restored = bool(alarms)
     if not administers(by):
-        raise NotPermitted("After a restore, administrators of the portal confirm what runs.")
+        raise NotPermitted("Only administrators can confirm the live state after a restore.")
     if not is_restored:
-        raise WrongMoment("No restore waits for a confirmation of what runs.")
-    found = consequences()
-    overtaken = [each.number for each in found.overtaken]
-    found.aliases.update(state=AliasOrderState.OVERTAKEN, ended_at=timezone.now())
+        raise WrongMoment("No restore is awaiting confirmation of the live state.")
+    impact = consequences()
+    superseded = [change_request.number for change_request in impact.overtaken]
+    impact.aliases.update(state=AliasOrderState.OVERTAKEN, ended_at=timezone.now())
     _give_up_unfinished()
-    for number in overtaken:
+    for number in superseded:
         _withdraw(number, by=by)
-    what = _in_words(overtaken)
+    summary = _in_words(superseded)
     record(
         DeploymentEvent.WHAT_RUNS_CONFIRMED,
         subject=TheLog(),
         by=by,
-        what=what,
-        withdrawn=overtaken,
+        what=summary,
+        withdrawn=superseded,
     )
-    lift_alarm(AlarmKind.RESTORED, "Somebody confirmed what runs.")
+    lift_alarm(AlarmKind.RESTORED, "The live state was confirmed.")
     mark_for_evaluation(Q())
-    return what
+    return summary
 
 
 def _give_up_unfinished() -> None:
@@ -77,8 +75,8 @@ def _withdraw(number: int, *, by: User) -> None:
     move(change_request, Verb.WITHDRAW, ReleaseEvent.WITHDRAWN, by=by, private=private)
 
 
-def _in_words(overtaken: list[int]) -> str:
-    if not overtaken:
-        return "Changes are carried out again."
-    labels = ", ".join(f"CR-{number}" for number in overtaken)
-    return f"Changes are carried out again, but for those that newer work has overtaken: {labels}."
+def _in_words(superseded: list[int]) -> str:
+    if not superseded:
+        return "Deployments have resumed."
+    labels = ", ".join(f"CR-{number}" for number in superseded)
+    return f"Deployments have resumed. Superseded change requests were withdrawn: {labels}."

@@ -1,4 +1,4 @@
-"""A new cluster that targets may name."""
+"""Register a Kubernetes cluster for use by deployment targets."""
 
 from django.db import transaction
 
@@ -19,21 +19,21 @@ def create_cluster(name: str, *, server: str = "", credentials: str = "", by: Us
     """Add a cluster.
 
     Args:
-        server: the API server's address; empty: as the credentials say.
-        credentials: name of a file that the operator mounts in KUBERNETES_CREDENTIALS_DIR.
+        server: the API server URL. If empty, the URL from the credentials is used.
+        credentials: the name of a file mounted in KUBERNETES_CREDENTIALS_DIR.
 
     Raises:
-        NotPermitted: clusters are shared by all projects, so the portal's administrators add them.
-        InvalidInput: a field does not fit.
-        AlreadyExists: there is a cluster of that name.
+        NotPermitted: the user is not an administrator. Clusters are shared by all projects.
+        InvalidInput: a field is invalid.
+        AlreadyExists: the name is taken.
     """
     if by.kind != UserKind.SYSTEM and not (by.is_active and by.is_superuser):
         raise NotPermitted(
-            "Clusters are shared by all projects; only an administrator of the portal may add one."
+            "Only administrators can add a cluster, because clusters are shared by all projects."
         )
     cluster = Cluster(name=name, server=server, credentials=credentials)
     check_fields(cluster, "name", "server", "credentials")
-    with refusing_duplicates("name", f"There is a cluster {name!r} already."):
+    with refusing_duplicates("name", f"A cluster named {name!r} already exists."):
         cluster.save(force_insert=True)
     if credentials:
         owner = find_owner(credentials)

@@ -1,4 +1,4 @@
-"""A deployment that came to a definite no has been put back as far as that can be."""
+"""End a deployment as failed or errored."""
 
 from django.db import transaction
 
@@ -9,13 +9,13 @@ from deployments.models import Deployment, StepState, StepVerb
 
 @transaction.atomic(durable=True)
 def fail(work: Work, *, refusals: list[str]) -> None:
-    """End the deployment as failed, for the reason it was given when putting back began.
+    """End the deployment as failed, with the reason stored when the rollback started.
 
     Args:
-        refusals: sentences about what could not be put back.
+        refusals: error messages for workloads that could not be rolled back.
 
     Raises:
-        LeaseLost: another worker holds it.
+        LeaseLost: another worker holds the lease.
     """
     deployment = Deployment.objects.lock_with_request(work.deployment.pk)
     work.still_leased(deployment)
@@ -27,7 +27,7 @@ def end_as_errored(work: Work, *, why: str) -> None:
     """End a deployment whose outcome is unknown.
 
     Raises:
-        LeaseLost: another worker holds it.
+        LeaseLost: another worker holds the lease.
     """
     deployment = Deployment.objects.lock_with_request(work.deployment.pk)
     work.still_leased(deployment)
@@ -35,9 +35,9 @@ def end_as_errored(work: Work, *, why: str) -> None:
 
 
 def _outlook(deployment: Deployment) -> list[str]:
-    put_back = deployment.steps.filter(verb=StepVerb.PUT_BACK, state=StepState.DONE)
-    if put_back.exists():
-        return ["What ran before was put back."]
+    rollback_steps = deployment.steps.filter(verb=StepVerb.PUT_BACK, state=StepState.DONE)
+    if rollback_steps.exists():
+        return ["The previous version was restored."]
     if deployment.steps.filter(verb=StepVerb.APPLY).exists():
         return ["Nothing was changed."]
     return []

@@ -1,4 +1,4 @@
-"""Everything is carried out and verified."""
+"""Complete a deployment after all of its steps have succeeded."""
 
 from django.db import transaction
 
@@ -9,10 +9,10 @@ from deployments.models import Deployment
 
 @transaction.atomic(durable=True)
 def finish(work: Work, *, what: str) -> None:
-    """End the deployment well.
+    """End the deployment as succeeded.
 
     Raises:
-        LeaseLost: another worker holds it.
+        LeaseLost: another worker holds the lease.
     """
     deployment = Deployment.objects.lock_with_request(work.deployment.pk)
     work.still_leased(deployment)

@@ -1,4 +1,4 @@
-"""Somebody outside should have spoken by now."""
+"""Time out a deployment whose result was never reported."""
 
 from datetime import timedelta
 
@@ -12,18 +12,20 @@ from deployments.models import Deployment, DeploymentState
 
 @transaction.atomic(durable=True)
 def give_up_waiting(deployment_id: int) -> None:
-    """End a waiting deployment whose time is over as errored; quiet when it has ended already."""
+    """End an overdue waiting deployment as errored. Does nothing if it has already ended."""
     deployment = Deployment.objects.lock_with_request(deployment_id)
     if deployment.state != DeploymentState.WAITING or deployment.give_up_at > timezone.now():
         return
     target = deployment.environment.target
-    allowed = executor_of(target).allowed(target)
+    timeout = executor_of(target).allowed(target)
     endings.give_up(
         deployment,
-        why=f"Nobody reported within {_in_words(allowed)}, which the target allows, so nobody can tell "
-        "whether it was carried out.",
+        why=(
+            f"No result was reported within the target's timeout of {_in_words(timeout)}, so the "
+            "outcome is unknown."
+        ),
     )
 
 
-def _in_words(allowed: timedelta) -> str:
-    return f"{allowed.days} days" if allowed.days > 1 else f"{allowed.total_seconds():.0f} seconds"
+def _in_words(timeout: timedelta) -> str:
+    return f"{timeout.days} days" if timeout.days > 1 else f"{timeout.total_seconds():.0f} seconds"

@@ -1,4 +1,4 @@
-"""Open a finding where a gate says no about what runs, and close it when it does not any more."""
+"""Open a finding when a deployed version fails a gate, and resolve it when the gate passes again."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -13,7 +13,7 @@ from models_registry.models import Finding, Severity
 
 @transaction.atomic(durable=True)
 def judge_what_runs(environment_id: int) -> None:
-    """Judge one environment; later, while something is carried out there."""
+    """Re-evaluate the gates for one environment. Skipped while a deployment is in progress."""
     environment = (
         Environment.objects.in_use()
         .select_for_update(of=("self",), no_key=True)
@@ -27,25 +27,23 @@ def judge_what_runs(environment_id: int) -> None:
     ):
         return
     now = timezone.now()
-    closed = {each.place: each for each in closed_gates(environment, now)}
+    failing = {gate.place: gate for gate in closed_gates(environment, now)}
     rows = Finding.objects.unsettled().filter(environment=environment, kind=KIND.name)
-    standing = {each.place: each for each in rows}
-    for place, finding in list(standing.items()):
-        gate = closed.get(place)
+    unresolved = {row.place: row for row in rows}
+    for location, finding in list(unresolved.items()):
+        gate = failing.get(location)
         if gate is None:
-            close_finding(
-                finding, "The gate lets it through again, or it does not run there any more."
-            )
+            close_finding(finding, "The gate passes again, or the version is no longer deployed.")
         elif gate.is_no and finding.facts.get("says") != gate.says:
-            close_finding(standing.pop(place), "The gate says something else now.")
+            close_finding(unresolved.pop(location), "The gate's result has changed.")
         elif finding.accepted_until is not None and finding.accepted_until <= now:
             open_again(finding)
-    for place, gate in closed.items():
-        if gate.is_no and place not in standing:
+    for location, gate in failing.items():
+        if gate.is_no and location not in unresolved:
             open_finding(
                 environment,
                 KIND.name,
-                place=place,
+                place=location,
                 sentence=gate.sentence,
                 severity=Severity.HIGH if environment.tier == Tier.PRODUCTION else Severity.MEDIUM,
                 facts={"gate": gate.gate, "change_request": gate.number, "says": gate.says},

@@ -1,4 +1,4 @@
-"""A worker that must stop gives its work back at once instead of letting the lease run out."""
+"""Release a deployment's lease immediately when its worker has to stop."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -11,7 +11,7 @@ from deployments.queue import nudge
 
 @transaction.atomic(durable=True)
 def let_go(work: Work) -> None:
-    """End the lease and wake another worker; quiet when the work is no longer ours."""
+    """Release the lease and enqueue the deployment for another worker. Does nothing if the lease is lost."""
     deployment = Deployment.objects.select_for_update(of=("self",), no_key=True).get(
         pk=work.deployment.pk
     )

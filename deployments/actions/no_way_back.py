@@ -1,4 +1,4 @@
-"""Tell people that the portal found no way back from what failed its verification."""
+"""Report that no rollback could be requested for a change that failed verification."""
 
 from django.db import transaction
 
@@ -11,7 +11,7 @@ from models_registry.models import Severity
 
 @transaction.atomic(durable=True)
 def no_way_back(deployment_id: int, *, why: str) -> None:
-    """Open a finding, once; it stands in the inbox of those who may deploy there."""
+    """Open a finding, once. It appears in the inbox of users who can deploy to the environment."""
     deployment = Deployment.objects.lock_with_request(deployment_id)
     if not deployment.is_to_take_back:
         return
@@ -20,7 +20,7 @@ def no_way_back(deployment_id: int, *, why: str) -> None:
         environment,
         KIND.name,
         place=request.label,
-        sentence=f"{request.label} was taken back, and nothing was asked for to keep it so. {why}",
+        sentence=f"{request.label} failed verification, and no rollback request could be submitted. {why}",
         severity=Severity.CRITICAL if environment.tier == Tier.PRODUCTION else Severity.HIGH,
         facts={"change_request": request.number},
     )

@@ -1,4 +1,4 @@
-"""A target has said whether it would take a change request, or has said nothing."""
+"""Record the result of a change request's dry run."""
 
 from datetime import datetime, timedelta
 
@@ -21,37 +21,43 @@ AGAIN = {
     DryRunResult.REFUSED: timedelta(minutes=1),
     DryRunResult.NO_ANSWER: timedelta(seconds=10),
 }
-"""When to ask again, since clusters change: soon, where somebody waits for another answer."""
+"""Time until the next dry run, by result. Clusters change, and failures are retried sooner."""
 LONGEST_PAUSE = timedelta(minutes=5)
 
 
 @transaction.atomic(durable=True)
 def note_dry_run(claimed: ChangeRequest, *, result: DryRunResult, sentence: str) -> None:
-    """Keep the answer and draw its consequences; an answer about a target that has changed since is dropped.
+    """Store the result and re-evaluate the request. Discard the result if the target has changed since.
 
-    Silence takes back no answer that there is: what would be taken a while ago is no less so for an outage.
+    An unavailable target does not overwrite an earlier result, so an outage does not undo a passed
+    dry run.
     """
     change_request = lock_change_request(claimed.number)
-    known = change_request.dry_run
-    if change_request.state not in OPEN or known.get("target") != claimed.dry_run["target"]:
+    stored = change_request.dry_run
+    if change_request.state not in OPEN or stored.get("target") != claimed.dry_run["target"]:
         return
     now = timezone.now()
-    tries = known["tries"] + 1 if result == DryRunResult.NO_ANSWER else 0
-    if result != DryRunResult.NO_ANSWER or known["result"] in {
+    attempts = stored["tries"] + 1 if result == DryRunResult.NO_ANSWER else 0
+    if result != DryRunResult.NO_ANSWER or stored["result"] in {
         DryRunResult.WAITING,
         DryRunResult.NO_ANSWER,
     }:
-        known = {**known, "result": str(result), "sentence": plain(sentence), "at": now.isoformat()}
-    change_request.dry_run = {**known, "tries": tries}
+        stored = {
+            **stored,
+            "result": str(result),
+            "sentence": plain(sentence),
+            "at": now.isoformat(),
+        }
+    change_request.dry_run = {**stored, "tries": attempts}
     lease = Lease(claimed, LEASE, expiry_field="dry_run_due_at", holder_field=None)
-    change_request.dry_run_due_at = _next(now, result, tries)
+    change_request.dry_run_due_at = _next(now, result, attempts)
     if not lease.release(change_request.dry_run_due_at, dry_run=change_request.dry_run):
         return
-    settle(change_request, by=the_portal(), why="the target was asked whether it would take this")
+    settle(change_request, by=the_portal(), why="the dry run finished")
 
 
-def _next(now: datetime, result: DryRunResult, tries: int) -> datetime:
-    if not tries:
+def _next(now: datetime, result: DryRunResult, attempts: int) -> datetime:
+    if not attempts:
         return now + AGAIN[result]
     initial, maximum = AGAIN[result].total_seconds(), LONGEST_PAUSE.total_seconds()
-    return now + timedelta(seconds=backoff(tries, initial=initial, maximum=maximum))
+    return now + timedelta(seconds=backoff(attempts, initial=initial, maximum=maximum))

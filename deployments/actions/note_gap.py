@@ -1,4 +1,4 @@
-"""Nobody watched for a while: what ran meanwhile is unknown, and the record says so."""
+"""Record a period in which no watcher ran, so that the live state during it shows as unknown."""
 
 from datetime import datetime
 
@@ -10,25 +10,27 @@ from catalog.models import Environment, the_portal
 from deployments.audit_events import DeploymentEvent
 from deployments.models import Snapshot
 
-WHY = "No watcher ran."
+WHY = "The watcher was not running."
 
 
 @transaction.atomic(durable=True)
 def note_gap(since: datetime) -> int:
-    """Let what was seen last end there; return of how many environments that is."""
+    """Mark the live state as unknown from ``since``. Return the number of environments affected."""
     newest = Snapshot.objects.filter(environment=OuterRef("pk")).values("pk")[:1]
-    places = Environment.objects.annotate(newest=Subquery(newest)).exclude(newest=None)
-    rows = places.select_related("project").select_for_update(of=("self",), no_key=True)
-    found = list(rows.order_by("pk"))
-    last = Snapshot.objects.in_bulk([each.newest for each in found])  # type: ignore[attr-defined]  # annotated
-    seen = {each.environment_id: each for each in last.values() if each.is_known}
-    known = [each for each in found if each.pk in seen]
-    for environment in known:
-        before = seen[environment.pk]
-        taken = Snapshot.objects.create(
+    with_snapshots = Environment.objects.annotate(newest=Subquery(newest)).exclude(newest=None)
+    rows = with_snapshots.select_related("project").select_for_update(of=("self",), no_key=True)
+    environments = list(rows.order_by("pk"))
+    latest = Snapshot.objects.in_bulk([environment.newest for environment in environments])  # type: ignore[attr-defined]  # annotated
+    known_snapshots = {
+        snapshot.environment_id: snapshot for snapshot in latest.values() if snapshot.is_known
+    }
+    observed = [environment for environment in environments if environment.pk in known_snapshots]
+    for environment in observed:
+        previous = known_snapshots[environment.pk]
+        snapshot = Snapshot.objects.create(
             environment=environment,
-            seen_at=max(since, before.seen_at),
-            images=before.images,
+            seen_at=max(since, previous.seen_at),
+            images=previous.images,
             is_known=False,
             why_not=WHY,
         )
@@ -38,6 +40,6 @@ def note_gap(since: datetime) -> int:
             by=the_portal(),
             outcome="error",
             why=WHY,
-            snapshot=taken.pk,
+            snapshot=snapshot.pk,
         )
-    return len(known)
+    return len(observed)

@@ -1,4 +1,4 @@
-"""The target did not answer: try again later, or give up."""
+"""Handle an unavailable target: schedule a retry or give up."""
 
 from datetime import datetime, timedelta
 
@@ -19,10 +19,10 @@ LONGEST_PAUSE = timedelta(minutes=2)
 
 @transaction.atomic(durable=True)
 def note_no_answer(work: Work, *, why: str) -> None:
-    """Let the lease go until the next try is due; after the last the deployment has errored: nobody can tell.
+    """Release the lease until the next attempt. After the last attempt, end the deployment as errored.
 
     Raises:
-        LeaseLost: another worker holds it.
+        LeaseLost: another worker holds the lease.
     """
     deployment = Deployment.objects.lock_with_request(work.deployment.pk)
     work.still_leased(deployment)
@@ -44,11 +44,11 @@ def note_no_answer(work: Work, *, why: str) -> None:
 
 
 def _is_hopeless(deployment: Deployment, now: datetime) -> bool:
-    """Return whether to stop asking.
+    """Return whether to stop retrying.
 
-    Before anything was applied a few tries are enough: nothing is lost. Afterwards silence is no reason to
-    take back what may run well, so it may last as long as the target allows, and somewhat longer: whoever
-    then gets an answer looks at what runs before anything is put back.
+    Before anything is applied, a few attempts are enough. Afterwards, an outage is no reason to
+    roll back a release that may be healthy, so retries continue somewhat past the target's timeout.
+    The worker that finally gets a response checks the live state before it rolls anything back.
     """
     if deployment.reason:
         return now >= deployment.give_up_at
@@ -57,18 +57,18 @@ def _is_hopeless(deployment: Deployment, now: datetime) -> bool:
     return deployment.tries >= settings.CARRY_OUT_TRIES or now >= deployment.give_up_at
 
 
-def pause_after(tries: int) -> timedelta:
-    """Return how long to leave the target alone after so many tries in a row."""
+def pause_after(attempts: int) -> timedelta:
+    """Return the backoff delay after this many consecutive failed attempts."""
     initial, maximum = settings.CARRY_OUT_RETRY_SECONDS, LONGEST_PAUSE.total_seconds()
-    return timedelta(seconds=backoff(tries, initial=initial, maximum=maximum))
+    return timedelta(seconds=backoff(attempts, initial=initial, maximum=maximum))
 
 
-def _last_word(deployment: Deployment, why: str) -> str:
+def _last_word(deployment: Deployment, reason: str) -> str:
     times = _times(deployment)
-    silence = f"The target did not answer {times}, so nobody can tell what runs there now. {why}"
+    message = f"The target did not respond {times}, so its live state is unknown. {reason}"
     if not deployment.reason:
-        return silence
-    return f"{deployment.reason} It could not be put back: {silence}"
+        return message
+    return f"{deployment.reason} The rollback failed: {message}"
 
 
 def _times(deployment: Deployment) -> str:

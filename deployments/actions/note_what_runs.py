@@ -1,4 +1,4 @@
-"""Write down what a target was seen to run, and what is wrong about it, as far as that is new."""
+"""Record changes to a target's live state and update its findings."""
 
 from collections.abc import Collection
 
@@ -17,17 +17,17 @@ from deployments.observation.seen import Image
 from deployments.status.observation import watched_location
 
 MOST_TOLD = 3
-"""Changes that an event names; the others it counts."""
+"""The number of changes that an audit event lists. Further changes are only counted."""
 
 
 @transaction.atomic(durable=True)
 def note_what_runs(
     target: Target, sighting: Sighting, waiting: Waiting | None = None
 ) -> Snapshot | None:
-    """Take a snapshot if something else runs than before, and open and close findings.
+    """Take a snapshot if the live state changed, and open or resolve findings.
 
     Args:
-        waiting: what is wrong, but was not for long enough yet.
+        waiting: problems that are still within their grace period.
 
     Returns:
         The snapshot, if one was taken.
@@ -36,57 +36,61 @@ def note_what_runs(
     current = Target.objects.filter(pk=target.pk).first()
     if environment.retired_at or watched_location(current) != watched_location(target):
         return None  # observed before the target changed
-    taken = _take(environment, sighting)
+    snapshot = _take(environment, sighting)
     if sighting.observation is not None:
         keep_findings(environment, target, sighting.observation, waiting or Waiting())
-    return taken
+    return snapshot
 
 
-def _take(environment: Environment, sighting: Sighting) -> Snapshot | None:
+def _take(environment: Environment, result: Sighting) -> Snapshot | None:
     last = Snapshot.objects.filter(environment=environment).first()
-    if sighting.observation is None:
-        return _lose(environment, last, plain(sighting.why_not))
-    images = [each.as_json() for each in sighting.observation.images]
+    if result.observation is None:
+        return _lose(environment, last, plain(result.why_not))
+    images = [image.as_json() for image in result.observation.images]
     if last is not None and last.is_known and last.images == images:
         return None
-    taken = Snapshot.objects.create(environment=environment, images=images)
-    before = {Image(**each) for each in last.images} if last else set()
+    snapshot = Snapshot.objects.create(environment=environment, images=images)
+    before = {Image(**image) for image in last.images} if last else set()
     record(
         DeploymentEvent.SEEN_RUNNING,
         subject=environment,
         by=the_portal(),
-        what=_in_words(before, set(sighting.observation.images)),
-        snapshot=taken.pk,
+        what=_in_words(before, set(result.observation.images)),
+        snapshot=snapshot.pk,
     )
-    return taken
+    return snapshot
 
 
-def _lose(environment: Environment, last: Snapshot | None, why: str) -> Snapshot | None:
+def _lose(environment: Environment, last: Snapshot | None, reason: str) -> Snapshot | None:
     if last is not None and not last.is_known:
         return None
     images = last.images if last else []
-    taken = Snapshot.objects.create(
-        environment=environment, images=images, is_known=False, why_not=why
+    snapshot = Snapshot.objects.create(
+        environment=environment, images=images, is_known=False, why_not=reason
     )
     record(
         DeploymentEvent.OUT_OF_SIGHT,
         subject=environment,
         by=the_portal(),
         outcome="error",
-        why=why,
-        snapshot=taken.pk,
+        why=reason,
+        snapshot=snapshot.pk,
     )
-    return taken
+    return snapshot
 
 
-def _in_words(before: Collection[Image], now: Collection[Image]) -> str:
-    """Say what came, and what went from where nothing came instead."""
-    came = sorted(set(now) - set(before))
-    replaced = {each.place for each in came}
-    went = sorted({each.place for each in set(before) - set(now)} - replaced)
-    sentences = [f"{each.place} runs {each.digest or each.image}" for each in came]
-    sentences += [f"{place} runs no more" for place in went if place not in {e.place for e in now}]
-    if not sentences:
-        return "the same as before is seen again" if now else "nothing runs there"
-    more = len(sentences) - MOST_TOLD
-    return "; ".join(sentences[:MOST_TOLD]) + (f"; and {more} more" if more > 0 else "")
+def _in_words(before: Collection[Image], after: Collection[Image]) -> str:
+    """Describe the images that appeared, and those that disappeared without a replacement."""
+    added = sorted(set(after) - set(before))
+    replaced = {image.place for image in added}
+    removed = sorted({image.place for image in set(before) - set(after)} - replaced)
+    changes = [f"{image.place} runs {image.digest or image.image}" for image in added]
+    changes += [
+        f"{location} is no longer running"
+        for location in removed
+        if location not in {image.place for image in after}
+    ]
+    if not changes:
+        return "the previous state is observed again" if after else "nothing is running"
+    more = len(changes) - MOST_TOLD
+    return "; ".join(changes[:MOST_TOLD]) + (f"; and {more} more" if more > 0 else "")

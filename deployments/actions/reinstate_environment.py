@@ -1,4 +1,4 @@
-"""A retired environment is used again, with its roles, its target and its policy."""
+"""Reinstate a retired environment with its roles, deployment target and policy."""
 
 from django.db import transaction
 
@@ -13,18 +13,18 @@ from catalog.permissions import Permission, check_in_use, require
 
 @transaction.atomic(durable=True)
 def reinstate_environment(environment: Environment, *, by: User) -> Environment:
-    """Bring it back.
+    """Reinstate the environment.
 
     Raises:
         NotPermitted: without ``manage_project``.
-        WrongMoment: it is in use, or its project is archived.
+        WrongMoment: the environment is not retired, or its project is archived.
     """
     project = locked(environment.project)
     environment = locked(environment)
     require(Permission.MANAGE_PROJECT, by, project)
     check_in_use(project)
     if environment.retired_at is None:
-        raise WrongMoment(f"{environment} is in use.")
+        raise WrongMoment(f"{environment} is not retired.")
     environment.retired_at = None
     environment.save(update_fields=["retired_at"])
     sync_grants(project)

@@ -1,4 +1,4 @@
-"""A container is no longer ours to change."""
+"""Remove a binding from a deployment target."""
 
 from audit.record import record
 from catalog.errors import NotFound
@@ -14,13 +14,13 @@ from deployments.target_lock import lock_target, refuse_while_carried_out
 
 @reviewed_action("remove_binding")
 def remove_binding(environment: Environment, binding_id: int, *, by: User) -> Target:
-    """Unbind; what the container runs now, it runs on.
+    """Remove the binding. The workload keeps running its current version.
 
     Raises:
         NotPermitted: without ``manage_project``.
-        BeingCarriedOut: a deployment to the environment is unfinished.
+        BeingCarriedOut: a deployment to the environment is in progress.
         NotFound: the environment's target has no such binding.
-        ApprovalRequired: the change needs a second person and was saved as a proposal.
+        ApprovalRequired: the change needs a second user's approval and was saved as a proposal.
     """
     target = lock_target(environment)
     require(Permission.MANAGE_PROJECT, by, target.environment.project)

@@ -1,4 +1,4 @@
-"""Another name for an environment, which goes on answering to the old one (docs/adr/0036)."""
+"""Rename an environment. The old name remains as an alias (docs/adr/0036)."""
 
 from django.db.models import Q, QuerySet
 
@@ -22,14 +22,14 @@ from releases.protection.rules import find_prerequisite_rules
 
 @reviewed_action("rename_environment")
 def rename_environment(environment: Environment, *, name: str, by: User) -> Environment:
-    """Rename it.
+    """Rename the environment.
 
     Raises:
         NotPermitted: without ``manage_project``.
-        InvalidInput: the name does not fit, or other rules would hold under it.
-        AlreadyExists: another environment of the project has the name, or had it.
-        WrongMoment: something is under way there: its signatures are for the old name.
-        ApprovalRequired: the change needs a second person and was saved as a proposal.
+        InvalidInput: the name is invalid, or would change which rules apply.
+        AlreadyExists: another environment of the project has or had the name.
+        WrongMoment: a change is in progress, and its approvals are for the old name.
+        ApprovalRequired: the change needs a second user's approval and was saved as a proposal.
     """
     project = locked(environment.project)
     environment = locked(environment)
@@ -77,26 +77,29 @@ def _review(environment: Environment, old_name: str, moved_names: set[str], by: 
 
 
 def _refuse_other_rules(environment: Environment) -> None:
-    """Whoever manages a project does not get around what somebody else put in force."""
-    in_force = environment.policy_activations.filter(ended_at=None).first()
-    for gate in Policy.from_document(in_force.policy_version.document).gates if in_force else ():
+    """Prevent a project manager from bypassing a policy or change window by renaming."""
+    activation = environment.policy_activations.filter(ended_at=None).first()
+    for gate in (
+        Policy.from_document(activation.policy_version.document).gates if activation else ()
+    ):
         if reads_environment_name(gate.expression):
             raise InvalidInput.of(
                 "name",
-                f"The gate {gate.name} of the policy in force reads the environment's name, and might let "
-                "other things through under a new one. Put a version in force that does without it first.",
+                f"Gate {gate.name} of the active policy reads the environment name, so renaming "
+                "could change its result. Activate a policy version that does not read the name "
+                "first.",
             )
     window = _periods(environment, environment.name).filter(kind=PeriodKind.WINDOW).first()
     if window and environment.name not in environment.former_names:
         raise InvalidInput.of(
             "name",
-            f"The change window {window.name} is for environments called {environment.name}, and would open "
-            "this one too. Choose another name, or let the window be changed first.",
+            f"The change window {window.name} applies to environments named {environment.name} "
+            "and would then apply to this one. Choose another name, or edit the window first.",
         )
 
 
 def _is_known_by(environment: Environment, name: str) -> bool:
-    """Return whether anything goes by the name; one that was only mistyped is free again."""
+    """Return whether any record refers to the name. An unused name, such as a typo, is released."""
     return (
         ChangeRequest.objects.filter(environment=environment).exists()
         or Membership.objects.filter(environments=environment).exists()
@@ -106,5 +109,5 @@ def _is_known_by(environment: Environment, name: str) -> bool:
 
 
 def _periods(environment: Environment, name: str) -> QuerySet[Period]:
-    here = Q(project_ids=[]) | Q(project_ids__contains=[environment.project_id])
-    return Period.objects.standing().filter(here, environment_names__contains=[name])
+    in_project = Q(project_ids=[]) | Q(project_ids__contains=[environment.project_id])
+    return Period.objects.standing().filter(in_project, environment_names__contains=[name])

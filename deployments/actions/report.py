@@ -1,4 +1,4 @@
-"""An outside executor reports how it went, with the token that it was given."""
+"""Accept a webhook executor's result, authenticated by its callback token."""
 
 import hmac
 
@@ -12,22 +12,22 @@ from deployments.models import Deployment
 from deployments.results import checked, take
 
 _REFUSED = (
-    "The token is not the one that was sent with the call for this deployment. Send the token of "
-    "the call's callback, unchanged."
+    "The token does not match this deployment. Send the callback token from the webhook request "
+    "unchanged."
 )
 
 
 @transaction.atomic(durable=True)
 def report(deployment_id: int, token: str, *, result: str, comment: str = "") -> Deployment:
-    """Take the executor's one report; the deployment ends by it.
+    """Record the executor's result and end the deployment.
 
-    Nobody is signed in here: the token, sent once to the target's address, is the permission. It may
-    be used from the moment it is sent, even before the call has returned, and only once.
+    The callback token is the only credential. It is valid for one report, from the time the webhook
+    is sent, even before that request has returned.
 
     Raises:
-        CallbackRefused: there is no such deployment, or the token is another one's.
-        NotWaiting: the report has been taken, or the time for it is over.
-        InvalidInput: the result or the comment does not fit.
+        CallbackRefused: the deployment does not exist, or the token does not match.
+        NotWaiting: a result was already reported, or the deployment timed out.
+        InvalidInput: the result or the comment is invalid.
     """
     if not Deployment.objects.filter(pk=deployment_id).exists():
         raise CallbackRefused(_REFUSED)
@@ -36,14 +36,14 @@ def report(deployment_id: int, token: str, *, result: str, comment: str = "") ->
         raise CallbackRefused(_REFUSED)
     if not deployment.callback_digest or deployment.is_finished:
         raise NotWaiting(
-            f"The {deployment.audit_object['label']} is {deployment.get_state_display().lower()}; "
-            "it takes one report while it waits."
+            f"The {deployment.audit_object['label']} is {deployment.get_state_display().lower()}. "
+            "A result can be reported only once, while the deployment is waiting for it."
         )
-    outcome, said = checked(result, comment)
+    outcome, cleaned_comment = checked(result, comment)
     take(
         deployment,
         outcome,
-        said,
+        cleaned_comment,
         event=DeploymentEvent.REPORTED,
         by=the_portal(),
         who="The executor",
@@ -52,7 +52,7 @@ def report(deployment_id: int, token: str, *, result: str, comment: str = "") ->
 
 
 def _is_ours(deployment: Deployment, token: str) -> bool:
-    """Return whether it is the token that was sent, also after it was used."""
+    """Return whether the token belongs to the deployment, even if it was already used."""
     digest = digest_of_token(token)
     expected = digest_of_token(callback_token(deployment))
     return hmac.compare_digest(digest, deployment.callback_digest or expected)

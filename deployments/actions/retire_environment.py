@@ -1,4 +1,4 @@
-"""Nothing is put in an environment any more; its name and its history stay."""
+"""Retire an environment: block new deployments, but keep its name and history."""
 
 from django.utils import timezone
 
@@ -16,26 +16,26 @@ from deployments.closing import forget_findings, refuse_under_way
 
 @reviewed_action("retire_environment")
 def retire_environment(environment: Environment, *, reason: str, by: User) -> Environment:
-    """Retire it. What runs there runs on, and is no longer looked at.
+    """Retire the environment. Its workloads keep running but are no longer monitored.
 
     Raises:
         NotPermitted: without ``manage_project``.
-        InvalidInput: there is no reason.
-        WrongMoment: it is retired already, or something is under way there.
-        ApprovalRequired: the change needs a second person and was saved as a proposal.
+        InvalidInput: the reason is empty.
+        WrongMoment: the environment is already retired, or has changes in progress.
+        ApprovalRequired: the change needs a second user's approval and was saved as a proposal.
     """
     project = locked(environment.project)
-    environment = locked(environment)  # whoever asks for a change there locks this row as well
+    environment = locked(environment)  # submitting a change request locks this row too
     require(Permission.MANAGE_PROJECT, by, project)
-    why = check_reason(reason, ask="Say why it is not used any more.")
+    cleaned_reason = check_reason(reason, ask="Enter a reason for retiring the environment.")
     if environment.retired_at is not None:
-        raise WrongMoment(f"{environment} is retired already.")
+        raise WrongMoment(f"{environment} is already retired.")
     refuse_under_way([environment])
     if environment.protected:
         require_second_person(
             summary=f"Retire {environment} and stop monitoring it",
             before={"state": "in use"},
-            after={"state": "retired", "reason": why},
+            after={"state": "retired", "reason": cleaned_reason},
             permission=Permission.MANAGE_PROJECT,
             project=project,
             environments=[environment],
@@ -43,6 +43,11 @@ def retire_environment(environment: Environment, *, reason: str, by: User) -> En
     environment.retired_at = timezone.now()
     environment.save(update_fields=["retired_at"])
     sync_grants(project)
-    record(CatalogEvent.ENVIRONMENT_RETIRED, subject=environment, by=by, private={"reason": why})
+    record(
+        CatalogEvent.ENVIRONMENT_RETIRED,
+        subject=environment,
+        by=by,
+        private={"reason": cleaned_reason},
+    )
     forget_findings([environment], "The environment was retired.")
     return environment

@@ -1,4 +1,4 @@
-"""How an environment is reached, from now on."""
+"""Set or replace an environment's deployment target."""
 
 from dataclasses import dataclass
 from typing import Any
@@ -23,13 +23,12 @@ from deployments.target_lock import refuse_while_carried_out
 from deployments.testing import want_test
 
 SHORTEST = 10
-"""Seconds."""
 
 
 @storable("TargetSpec")
 @dataclass(init=False)
 class TargetSpec:
-    """What the target is to be: the executor's kind, the time limit, and the fields that the executor has."""
+    """The settings of a target: executor kind, timeout and executor-specific fields."""
 
     executor: str
     timeout_seconds: int | None
@@ -46,13 +45,13 @@ class TargetSpec:
 
 @reviewed_action("set_target")
 def set_target(environment: Environment, spec: TargetSpec, *, by: User) -> Target:
-    """Set or replace the target; its bindings stay. Approvals of open change requests are void then.
+    """Set or replace the target and keep its bindings. Invalidates the approvals of open change requests.
 
     Raises:
         NotPermitted: without ``manage_project``.
-        BeingCarriedOut: a deployment to the environment is unfinished.
-        TargetRefused, InvalidInput: a field does not fit, or belongs to another project.
-        ApprovalRequired: the change needs a second person and was saved as a proposal.
+        BeingCarriedOut: a deployment to the environment is in progress.
+        TargetRefused, InvalidInput: a field is invalid, or refers to another project's resource.
+        ApprovalRequired: the change needs a second user's approval and was saved as a proposal.
     """
     environment = locked(environment)
     require(Permission.MANAGE_PROJECT, by, environment.project)
@@ -62,7 +61,7 @@ def set_target(environment: Environment, spec: TargetSpec, *, by: User) -> Targe
     before = describe_target(target)
     target = target or Target(revision=0)
     target.environment = environment
-    watched = watched_location(target)
+    previous_location = watched_location(target)
     _fill(target, executor, spec)
     _check(target, executor)
     bind_target_secrets(target, by=by)
@@ -78,7 +77,7 @@ def set_target(environment: Environment, spec: TargetSpec, *, by: User) -> Targe
         what=executor.in_words(target),
         revision=target.revision,
     )
-    if watched != watched_location(target):
+    if previous_location != watched_location(target):
         end_observation(environment, reason=TARGET_CHANGED)
     want_test(target)
     nudge_reevaluation_of(environment.pk)
@@ -93,23 +92,23 @@ def _chosen(kind: str) -> Executor:
 
 
 def _fill(target: Target, executor: Executor, spec: TargetSpec) -> None:
-    """Take from the spec what its executor needs, and nothing else."""
+    """Copy the executor's fields from the spec to the target, and clear all other fields."""
     target.executor = executor.kind
-    given = spec.timeout_seconds
-    target.timeout_seconds = executor.usual_seconds if given is None else given
+    timeout = spec.timeout_seconds
+    target.timeout_seconds = executor.usual_seconds if timeout is None else timeout
     for field in target_fields().values():
         is_needed = field in executor.fields
         field.put(target, spec.fields.get(field.name, field.empty) if is_needed else field.empty)
 
 
 def _check(target: Target, executor: Executor) -> None:
-    complaints = complaints_of(target, "timeout_seconds")
+    errors = complaints_of(target, "timeout_seconds")
     for field in executor.fields:
-        complaints |= field.complaints(target)
-    refuse(complaints)
+        errors |= field.complaints(target)
+    refuse(errors)
     if not SHORTEST <= target.timeout_seconds <= executor.longest_seconds:
         raise TargetRefused.of(
             "timeout_seconds",
-            f"Use {SHORTEST} to {executor.longest_seconds} seconds for this executor.",
+            f"Enter a timeout from {SHORTEST} to {executor.longest_seconds} seconds for this executor.",
         )
     executor.check(target)

@@ -1,4 +1,4 @@
-"""A worker is about to ask a target whether it would take a change request."""
+"""Claim a change request's dry run for one worker."""
 
 from datetime import timedelta
 
@@ -11,12 +11,12 @@ from releases.models import ChangeRequest
 from releases.states import OPEN
 
 LEASE = timedelta(minutes=2)
-"""After that another worker asks: no dry run takes so long."""
+"""Longer than any dry run takes. After this time, another worker retries."""
 
 
 @transaction.atomic(durable=True)
 def take_up_dry_run(number: int) -> ChangeRequest | None:
-    """Return the change request when its question is due, and nobody else asks it meanwhile."""
+    """Lease the change request's dry run and return the request, or None if no dry run is due."""
     change_request = lock_change_request(number)
     due, now = change_request.dry_run_due_at, timezone.now()
     if change_request.state not in OPEN or due is None or due > now:

@@ -1,4 +1,4 @@
-"""An archived project goes on where it stood."""
+"""Restore an archived project."""
 
 from django.db import transaction
 
@@ -13,11 +13,11 @@ from catalog.permissions import Permission, require
 
 @transaction.atomic(durable=True)
 def unarchive_project(project: Project, *, by: User) -> Project:
-    """Bring it back, with the environments that were in use when it was archived.
+    """Unarchive the project, and reinstate the environments that archiving retired.
 
     Raises:
         NotPermitted: without ``manage_project``.
-        WrongMoment: it is not archived.
+        WrongMoment: the project is not archived.
     """
     project = locked(project)
     require(Permission.MANAGE_PROJECT, by, project)

@@ -1,4 +1,4 @@
-"""Somebody outside has been told or must be asked; no worker is needed until they speak."""
+"""Free the worker while a deployment waits for a user or an external system to report the result."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -12,10 +12,10 @@ from deployments.models import Deployment, DeploymentState, StepState, StepVerb
 
 @transaction.atomic(durable=True)
 def wait_for_word(work: Work) -> None:
-    """Let the deployment wait; the sweep gives up on it when its time is over.
+    """Mark the deployment as waiting. The sweep times it out at its deadline.
 
     Raises:
-        LeaseLost: another worker holds it, or the report has come already.
+        LeaseLost: another worker holds the lease, or the result was already reported.
     """
     deployment = Deployment.objects.lock_with_request(work.deployment.pk)
     work.still_leased(deployment)
@@ -24,7 +24,7 @@ def wait_for_word(work: Work) -> None:
     deployment.steps.filter(verb=StepVerb.ATTEST).update(
         state=StepState.RUNNING,
         started_at=now,
-        sentence=f"Until {deployment.give_up_at:%Y-%m-%d %H:%M} UTC.",
+        sentence=f"Waiting until {deployment.give_up_at:%Y-%m-%d %H:%M} UTC.",
     )
     record(
         DeploymentEvent.WAITING,

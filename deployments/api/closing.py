@@ -1,4 +1,4 @@
-"""Retire and rename environments, archive projects, and bring them back."""
+"""API views to retire, reinstate and rename environments, and to archive projects."""
 
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -17,13 +17,13 @@ from deployments.actions.unarchive_project import unarchive_project
 
 
 class ClosingSerializer(StrictSerializer):
-    """Why it is not used any more."""
+    """The reason for retiring an environment or archiving a project."""
 
     reason = Text(max_length=2000)
 
 
 class NothingSerializer(StrictSerializer):
-    """Nothing is asked."""
+    """An empty request body."""
 
 
 class RetireView(Endpoint):
@@ -40,10 +40,10 @@ class RetireView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str, name: str) -> Response:
-        """Nothing is put there any more; name and history stay. Needs ``manage_project``."""
+        """Blocks new deployments. The name and history are kept. Requires `manage_project`."""
         environment = self.environment(slug, name)
-        done = retire_environment(environment, **self.body(ClosingSerializer), by=self.caller)
-        return Response(EnvironmentSerializer(done).data)
+        updated = retire_environment(environment, **self.body(ClosingSerializer), by=self.caller)
+        return Response(EnvironmentSerializer(updated).data)
 
 
 class ReinstateView(Endpoint):
@@ -53,22 +53,22 @@ class ReinstateView(Endpoint):
 
     @call(
         "environments",
-        "Bring a retired environment back into use",
+        "Reinstate a retired environment",
         name="environments_reinstate",
         body=NothingSerializer,
         answer=EnvironmentSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str, name: str) -> Response:
-        """With its roles, its target and its policy. Needs ``manage_project``."""
+        """Restores its roles, deployment target and policy. Requires `manage_project`."""
         environment = self.environment(slug, name)
         self.body(NothingSerializer)
-        done = reinstate_environment(environment, by=self.caller)
-        return Response(EnvironmentSerializer(done).data)
+        updated = reinstate_environment(environment, by=self.caller)
+        return Response(EnvironmentSerializer(updated).data)
 
 
 class RenamingSerializer(StrictSerializer):
-    """Another name."""
+    """The new name of an environment."""
 
     name = Text(max_length=63)
 
@@ -87,10 +87,13 @@ class RenameView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str, name: str) -> Response:
-        """While no change is under way there. It keeps its history, and answers to the former name too."""
+        """Fails while a change is in progress.
+
+        The history is kept, and the former name remains as an alias.
+        """
         environment = self.environment(slug, name)
-        done = rename_environment(environment, **self.body(RenamingSerializer), by=self.caller)
-        return Response(EnvironmentSerializer(done).data)
+        updated = rename_environment(environment, **self.body(RenamingSerializer), by=self.caller)
+        return Response(EnvironmentSerializer(updated).data)
 
 
 class ArchiveView(Endpoint):
@@ -107,10 +110,10 @@ class ArchiveView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str) -> Response:
-        """Nothing new is built, asked for or put anywhere there. Needs ``manage_project``."""
+        """Blocks new versions, change requests and deployments. Requires `manage_project`."""
         project = self.project(slug)
-        done = archive_project(project, **self.body(ClosingSerializer), by=self.caller)
-        return Response(ProjectSerializer(done).data)
+        updated = archive_project(project, **self.body(ClosingSerializer), by=self.caller)
+        return Response(ProjectSerializer(updated).data)
 
 
 class UnarchiveView(Endpoint):
@@ -120,14 +123,14 @@ class UnarchiveView(Endpoint):
 
     @call(
         "projects",
-        "Bring an archived project back",
+        "Unarchive a project",
         name="projects_unarchive",
         body=NothingSerializer,
         answer=ProjectSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str) -> Response:
-        """It goes on where it stood. Needs ``manage_project``."""
+        """Restores the project to its state before archiving. Requires `manage_project`."""
         project = self.project(slug)
         self.body(NothingSerializer)
         return Response(ProjectSerializer(unarchive_project(project, by=self.caller)).data)

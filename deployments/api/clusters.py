@@ -1,4 +1,4 @@
-"""Kubernetes API servers that targets may name."""
+"""API views for Kubernetes clusters."""
 
 from typing import Any
 
@@ -16,7 +16,7 @@ from deployments.models import Cluster
 
 
 class ClusterSerializer(serializers.Serializer[Any]):
-    """A cluster. Its credentials are a file that the operator mounts; only the name is kept."""
+    """A Kubernetes cluster. Its credentials are a mounted file, and only the file name is stored."""
 
     name = serializers.CharField()
     server = serializers.CharField()
@@ -24,7 +24,7 @@ class ClusterSerializer(serializers.Serializer[Any]):
 
 
 class NewClusterSerializer(StrictSerializer):
-    """A cluster to add; ``credentials`` names the mounted file."""
+    """A new cluster. `credentials` is the name of the mounted file."""
 
     name = Text(max_length=63)
     server = Text(max_length=300, required=False, allow_blank=True)
@@ -32,8 +32,6 @@ class NewClusterSerializer(StrictSerializer):
 
 
 class ClusterFilter(filters.FilterSet):
-    """Which clusters."""
-
     class Meta:
         model = Cluster
         fields = ["name"]
@@ -46,9 +44,7 @@ class ClustersView(Endpoint):
     filterset_class = ClusterFilter
     required_scope = Scope.ADMIN
 
-    @call(
-        "clusters", "List the clusters", name="clusters_list", answer=ClusterSerializer(many=True)
-    )
+    @call("clusters", "List clusters", name="clusters_list", answer=ClusterSerializer(many=True))
     def get(self, request: Request) -> Response:
         """Clusters are shared by all projects."""
         return self.listed(Cluster.objects.all(), ClusterSerializer)
@@ -63,7 +59,7 @@ class ClustersView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
-        """For administrators of the portal."""
+        """Requires administrator access."""
         cluster = create_cluster(**self.body(NewClusterSerializer), by=self.caller)
         return Response(ClusterSerializer(cluster).data, status=201)
 
@@ -71,9 +67,9 @@ class ClustersView(Endpoint):
 class ClusterView(Endpoint):
     """``clusters/{name}/``."""
 
-    @call("clusters", "Read a cluster", name="clusters_read", answer=ClusterSerializer)
+    @call("clusters", "Get a cluster", name="clusters_read", answer=ClusterSerializer)
     def get(self, request: Request, name: str) -> Response:
-        """By its name."""
+        """Returns the cluster with the given name."""
         return Response(
             ClusterSerializer(one(Cluster.objects.filter(name=name), f"no cluster {name}")).data
         )

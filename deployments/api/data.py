@@ -1,4 +1,4 @@
-"""Data over REST: which states of it there are, and what was made from one."""
+"""API views for dataset versions and their usage."""
 
 from typing import Any, Final
 
@@ -14,25 +14,25 @@ from deployments.lineage.uses import FOR_THE_API, uses_of
 from releases.states import ChangeRequestState
 
 _DIGEST: Final = (
-    "As MLflow, a dvc.lock or a report writes it: `md5:…`, `delta:<table id>@<version>`, or MLflow's "
-    "own eight digits."
+    "The digest as written by MLflow, a dvc.lock or a report: `md5:…`, `delta:<table "
+    "id>@<version>`, or MLflow's eight-digit digest."
 )
 
 
 class DigestSerializer(StrictSerializer):
-    """Which state."""
+    """The digest of a dataset version."""
 
     digest = Text(max_length=LONGEST)
 
 
 class NameSerializer(StrictSerializer):
-    """Which data set."""
+    """The name of a dataset."""
 
     name = Text(max_length=LONGEST)
 
 
 class NamedStateSerializer(serializers.Serializer[Any]):
-    """One state of a data set, and how many runs, locks and reports name it."""
+    """A dataset version, and the number of runs, lock files and reports that reference it."""
 
     name = serializers.CharField()
     digest = serializers.CharField()
@@ -40,27 +40,28 @@ class NamedStateSerializer(serializers.Serializer[Any]):
 
 
 class StateSerializer(serializers.Serializer[Any]):
-    """The state that was asked for, or one that was prepared from it."""
+    """The requested dataset version, or one derived from it."""
 
-    name = serializers.CharField(help_text="Empty for what was asked for.")
+    name = serializers.CharField(help_text="Empty for the requested version.")
     digest = serializers.CharField()
-    made_from = serializers.CharField(help_text="Empty for what was asked for.")
+    made_from = serializers.CharField(help_text="Empty for the requested version.")
 
 
 class UseSerializer(serializers.Serializer[Any]):
-    """A version that was made from it."""
+    """An artifact version built from the dataset version."""
 
     artifact_version = serializers.IntegerField(source="pk")
     project = serializers.CharField()
     name = serializers.CharField()
     through = serializers.ListField(
-        child=serializers.CharField(), help_text="By which data sets, and who says so."
+        child=serializers.CharField(),
+        help_text="The datasets that link the two, each with its source.",
     )
-    url = serializers.CharField(help_text="Its page.")
+    url = serializers.CharField(help_text="The URL of the version's page.")
 
 
 class PlaceServedSerializer(serializers.Serializer[Any]):
-    """One that serves in an environment now."""
+    """An artifact version that is currently deployed to an environment."""
 
     artifact_version = serializers.IntegerField(source="use.pk")
     name = serializers.CharField(source="use.name")
@@ -72,7 +73,7 @@ class PlaceServedSerializer(serializers.Serializer[Any]):
 
 
 class ComingSerializer(serializers.Serializer[Any]):
-    """A change request that has not come to its end, and would bring some of them somewhere."""
+    """An unfinished change request that would deploy affected versions."""
 
     change_request = serializers.CharField(source="label")
     state = serializers.ChoiceField(ChangeRequestState.choices)
@@ -83,7 +84,7 @@ class ComingSerializer(serializers.Serializer[Any]):
 
 
 class UsesSerializer(serializers.Serializer[Any]):
-    """What was made from a state of data; ``remarks`` say what is not certain and what was left out."""
+    """The usage of a dataset version. `remarks` lists uncertainties and omissions."""
 
     digest = serializers.CharField()
     names = serializers.ListField(child=serializers.CharField())
@@ -95,7 +96,7 @@ class UsesSerializer(serializers.Serializer[Any]):
 
 
 class NamedStatesSerializer(serializers.Serializer[Any]):
-    """The states of a data set, the newest first."""
+    """The versions of a dataset, newest first."""
 
     states = NamedStateSerializer(many=True)
 
@@ -105,17 +106,17 @@ class DataStatesView(Endpoint):
 
     @call(
         "lineage",
-        "List the states of a data set",
+        "List the versions of a dataset",
         name="data_states",
         answer=NamedStatesSerializer,
-        parameters=[query("name", str, "As MLflow, a dvc.lock or a report calls it.")],
+        parameters=[query("name", str, "The dataset name used by MLflow, a dvc.lock or a report.")],
     )
     def get(self, request: Request) -> Response:
-        """Every digest under which somebody names it, in the projects that you may see."""
+        """Returns every digest recorded for the dataset in the projects you can view."""
         name = _asked(NameSerializer, request)["name"]
-        found = states_named(name, reader=self.caller, most=FOR_THE_API)
+        result = states_named(name, reader=self.caller, most=FOR_THE_API)
         states = [
-            {"name": state.name, "digest": state.digest, "named": count} for state, count in found
+            {"name": state.name, "digest": state.digest, "named": count} for state, count in result
         ]
         return Response({"states": NamedStateSerializer(states, many=True).data})
 
@@ -125,19 +126,19 @@ class DataUsesView(Endpoint):
 
     @call(
         "lineage",
-        "Read what was made from a state of data, and where it runs",
+        "Get the usage of a dataset version",
         name="data_uses",
         answer=UsesSerializer,
         parameters=[query("digest", str, _DIGEST)],
     )
     def get(self, request: Request) -> Response:
-        """In the projects that you may see. What serves and what is on its way is complete."""
+        """Covers the projects you can view. Deployed and pending versions are never truncated."""
         digest = _asked(DigestSerializer, request)["digest"]
-        found = uses_of(digest, reader=self.caller, most=FOR_THE_API)
-        return Response(UsesSerializer(found).data)
+        result = uses_of(digest, reader=self.caller, most=FOR_THE_API)
+        return Response(UsesSerializer(result).data)
 
 
-def _asked(shape: type[serializers.Serializer[Any]], request: Request) -> dict[str, Any]:
-    asked = shape(data=request.query_params)
-    asked.is_valid(raise_exception=True)
-    return dict(asked.validated_data)
+def _asked(serializer_class: type[serializers.Serializer[Any]], request: Request) -> dict[str, Any]:
+    serializer = serializer_class(data=request.query_params)
+    serializer.is_valid(raise_exception=True)
+    return dict(serializer.validated_data)

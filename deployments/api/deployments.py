@@ -1,4 +1,4 @@
-"""Deployments: attempts to carry out a change request."""
+"""API views for deployments."""
 
 from typing import Any
 
@@ -19,7 +19,7 @@ from deployments.results import LONGEST_COMMENT, Result
 
 
 class DeploymentSummarySerializer(serializers.Serializer[Any]):
-    """A deployment in a list. Failed is a definite no; errored means that nobody could tell."""
+    """A deployment in a list. `failed` is a definite failure, and `errored` means the outcome is unknown."""
 
     id = serializers.IntegerField()
     change_request = serializers.IntegerField(source="change_request_id")
@@ -33,7 +33,7 @@ class DeploymentSummarySerializer(serializers.Serializer[Any]):
 
 
 class StepSerializer(serializers.Serializer[Any]):
-    """One step, and how it went."""
+    """A deployment step and its result."""
 
     position = serializers.IntegerField()
     verb = serializers.ChoiceField(StepVerb.choices)
@@ -48,43 +48,45 @@ class StepSerializer(serializers.Serializer[Any]):
 class DeploymentSerializer(DeploymentSummarySerializer):
     """A deployment with its steps."""
 
-    tries = serializers.IntegerField(help_text="How often in a row the target did not answer.")
+    tries = serializers.IntegerField(
+        help_text="The number of consecutive attempts in which the target did not respond."
+    )
     try_again_at = serializers.DateTimeField(allow_null=True)
     give_up_at = serializers.DateTimeField()
     steps = StepSerializer(many=True)
 
 
 class AttestationSerializer(StrictSerializer):
-    """How it went, by the word of whoever did it. A failure needs a comment."""
+    """The reported result of a deployment. A failure requires a comment."""
 
     result = Choice(Result.choices)
     comment = Text(max_length=LONGEST_COMMENT, required=False, allow_blank=True)
 
 
 class WordSerializer(AttestationSerializer):
-    """The same by a person."""
+    """A result reported by a user."""
 
     step = Whole(
-        min_value=1, required=False, help_text="Id of the check's step that you have looked at."
+        min_value=1,
+        required=False,
+        help_text="The ID of the verification step that the result is for.",
     )
 
 
 class ReportSerializer(AttestationSerializer):
-    """How it went, by the word of the executor; ``token`` came with the call."""
+    """A result reported by a webhook executor. `token` is the callback token from the webhook."""
 
     token = Text(max_length=200)
 
 
 class DeploymentFilter(filters.FilterSet):
-    """Which deployments."""
-
     project = filters.CharFilter("environment__project__slug")
     environment = filters.CharFilter("environment__name", "now_or_formerly")
     state = filters.MultipleChoiceFilter(choices=DeploymentState.choices)
     change_request = filters.CharFilter(method="of_change_request")
 
     def of_change_request(self, queryset: Any, name: str, value: str) -> Any:
-        """Return those of one change request, given as ``12`` or ``CR-12``."""
+        """Filter by change request, given as ``12`` or ``CR-12``."""
         number = value.upper().removeprefix("CR-")
         is_number = number.isascii() and number.isdigit()
         return queryset.filter(change_request_id=int(number[:19])) if is_number else queryset.none()
@@ -103,7 +105,7 @@ class DeploymentsView(Endpoint):
         answer=DeploymentSummarySerializer(many=True),
     )
     def get(self, request: Request) -> Response:
-        """Newest first."""
+        """Returns the newest deployments first."""
         rows = Deployment.objects.visible_to(self.caller)
         related = rows.select_related("environment__project", "change_request__release")
         return self.listed(related, DeploymentSummarySerializer)
@@ -112,9 +114,9 @@ class DeploymentsView(Endpoint):
 class DeploymentView(Endpoint):
     """``deployments/{id}/``."""
 
-    @call("deployments", "Read a deployment", name="deployments_read", answer=DeploymentSerializer)
+    @call("deployments", "Get a deployment", name="deployments_read", answer=DeploymentSerializer)
     def get(self, request: Request, pk: int) -> Response:
-        """With its steps."""
+        """Includes the deployment's steps."""
         return Response(DeploymentSerializer(self._visible(pk)).data)
 
     def _visible(self, pk: int) -> Deployment:
@@ -131,33 +133,33 @@ class AttestView(DeploymentView):
 
     @call(
         "deployments",
-        "Say how a deployment by hand went",
+        "Report the result of a manual deployment",
         name="deployments_attest",
         body=WordSerializer,
         answer=DeploymentSerializer,
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Needs ``deploy_to_environment``; for people, and for environments that are reached by hand."""
+        """For users and manual deployment targets. Requires `deploy_to_environment`."""
         self._visible(pk)
         attest(pk, **self.body(AttestationSerializer), by=self.caller)
         return Response(DeploymentSerializer(self._visible(pk)).data)
 
 
 class ReportView(Endpoint):
-    """``deployments/{id}/report/``: no account calls here, the token of the call is the permission."""
+    """``deployments/{id}/report/``: authenticated by the callback token only."""
 
     authentication_classes = []
     permission_classes = [AllowAny]
 
     @call(
         "deployments",
-        "Report back, as the executor that was called",
+        "Report the result of a webhook deployment",
         name="deployments_report",
         body=ReportSerializer,
         status=204,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """The token came with the signed call and is good for one report."""
+        """Authenticate with the callback token from the signed webhook. The token is valid for one report."""
         report(pk, **self.body(ReportSerializer))
         return Response(status=204)

@@ -1,4 +1,4 @@
-"""One environment: what should run there and what was seen running, by digest."""
+"""API view for an environment's approved state and live state."""
 
 from collections.abc import Iterable
 from datetime import datetime
@@ -31,7 +31,7 @@ from releases.start_holds.calendar import of_calendar
 
 
 class RunningSerializer(serializers.Serializer[Any]):
-    """An artifact version in an environment, and the change request that put it there."""
+    """An artifact version in an environment, and the change request that deployed it."""
 
     artifact = serializers.CharField()
     kind = serializers.CharField()
@@ -53,7 +53,7 @@ class ArtifactVerificationSerializer(serializers.Serializer[Any]):
 
 
 class BarOnSerializer(serializers.Serializer[Any]):
-    """A bar on something that runs."""
+    """A quarantine that applies to deployed content."""
 
     what = serializers.CharField()
     bar = serializers.IntegerField(source="bar.pk")
@@ -61,21 +61,26 @@ class BarOnSerializer(serializers.Serializer[Any]):
 
 
 class SeenImageSerializer(serializers.Serializer[Any]):
-    """A container that was seen to run an image, or a service that serves a model."""
+    """An observed container image or served model."""
 
     workload_kind = serializers.CharField()
     workload = serializers.CharField()
     container = serializers.CharField(help_text="Empty for a model.")
-    image = serializers.CharField(help_text="As the pod was told, or the model's address.")
-    digest = serializers.CharField(help_text="Empty while the cluster does not say.")
+    image = serializers.CharField(
+        help_text="The image reference in the pod spec, or the model URI."
+    )
+    digest = serializers.CharField(help_text="Empty until the cluster reports it.")
     approved_by = serializers.IntegerField(
         allow_null=True,
-        help_text="The change request that put this digest there; null: nobody approved it here.",
+        help_text=(
+            "The change request that deployed this digest. Null if it was not approved for this "
+            "environment."
+        ),
     )
 
 
 class ObservedSerializer(serializers.Serializer[Any]):
-    """What was seen to run. Where ``is_known`` is false, it is what was seen last, and may be over."""
+    """The live state. If `is_known` is false, this is the last observation and may be outdated."""
 
     at = serializers.DateTimeField(allow_null=True)
     is_known = serializers.BooleanField()
@@ -84,7 +89,7 @@ class ObservedSerializer(serializers.Serializer[Any]):
 
 
 class PinnedSerializer(serializers.Serializer[Any]):
-    """A rollback after which nothing ordinary begins there until somebody unpins the environment."""
+    """The rollback that pinned the environment. Ordinary changes are blocked until it is unpinned."""
 
     release = serializers.CharField(source="change_request.release.version")
     change_request = serializers.IntegerField(source="change_request_id")
@@ -92,36 +97,40 @@ class PinnedSerializer(serializers.Serializer[Any]):
 
 
 class EnvironmentNowSerializer(EnvironmentSerializer):
-    """An environment now.
+    """The current state of an environment.
 
-    ``should_run`` is the approved state. ``runs`` lists the artifacts of it that were applied and verified
-    at deployment time, with no doubt since. ``verification`` gives the status of each, and the reason.
+    `should_run` is the approved state. `runs` lists the approved artifacts that were applied and
+    verified at deployment time and whose state has not become unknown since. `verification` gives
+    the status of each, and the reason.
     """
 
-    release = serializers.CharField(allow_null=True, help_text="The one that was put there last.")
+    release = serializers.CharField(
+        allow_null=True, help_text="The most recently deployed release."
+    )
     change_request = serializers.IntegerField(allow_null=True)
     since = serializers.DateTimeField(allow_null=True)
     should_run = RunningSerializer(many=True)
     runs = RunningSerializer(many=True)
     verification = ArtifactVerificationSerializer(many=True)
-    barred = BarOnSerializer(
-        many=True, help_text="What runs there, or should, and was found to be bad."
-    )
+    barred = BarOnSerializer(many=True, help_text="Quarantines that apply to the deployed content.")
     may_begin = MayBeginSerializer(
-        help_text="Whether the calendar lets a planned change begin here now."
+        help_text="Whether the calendar allows a planned change to start now."
     )
-    lock = LockSerializer(allow_null=True, help_text="Who holds it, if somebody does.")
+    lock = LockSerializer(allow_null=True, help_text="The active lock, if any.")
     doubts = serializers.ListField(
         child=serializers.CharField(),
-        help_text="Change requests after which nobody knows what runs, each as a sentence.",
+        help_text="A message for each change request that left the environment in an unknown state.",
     )
     pinned = PinnedSerializer(allow_null=True)
-    observed = ObservedSerializer(help_text="What the watcher saw on the cluster.")
-    findings = FoundSerializer(many=True, help_text="What is wrong there now, accepted or not.")
+    observed = ObservedSerializer(help_text="The watcher's latest observation of the cluster.")
+    findings = FoundSerializer(many=True, help_text="Open and accepted findings.")
 
 
 class EnvironmentChangesSerializer(StrictSerializer):
-    """What is to change; what is not named stays. A position that is taken is made free."""
+    """The fields to update.
+
+    Omitted fields are unchanged. If the position is taken, other environments move.
+    """
 
     tier = Choice(Tier.choices, required=False)
     position = Whole(min_value=0, max_value=LAST_POSITION, required=False)
@@ -135,82 +144,89 @@ class EnvironmentView(Endpoint):
 
     @call(
         "environments",
-        "Read an environment with what should run and what runs there",
+        "Get an environment with its approved and live state",
         name="environments_read",
         answer=EnvironmentNowSerializer,
     )
     def get(self, request: Request, slug: str, name: str) -> Response:
-        """By digest. A release leaves alone what it does not contain, so several may have a part."""
+        """A release changes only the artifacts it contains, so the state can come from several releases."""
         return Response(_now(self.environment(slug, name)))
 
     @call(
         "environments",
-        "Change an environment",
+        "Update an environment",
         name="environments_change",
         body=EnvironmentChangesSerializer,
         answer=EnvironmentNowSerializer,
         scope=Scope.ADMIN,
     )
     def patch(self, request: Request, slug: str, name: str) -> Response:
-        """Needs ``manage_project`` there."""
+        """Requires `manage_project`."""
         environment = self.environment(slug, name)
         fields = self.body(EnvironmentChangesSerializer)
         return Response(_now(change_environment(environment, **fields, by=self.caller)))
 
 
 def _now(environment: Environment) -> dict[str, Any]:
-    now = runs_in(environment.pk)
+    state = runs_in(environment.pk)
     at = timezone.now()
     lock = Lock.objects.standing(at).filter(environment=environment).select_related("locked_by")
     pinned = pin_of(environment)
     return {
         **EnvironmentSerializer(environment).data,
-        "release": now.release or None,
-        "change_request": now.number,
-        "since": now.since,
-        "should_run": _documents(now.runs),
-        "runs": _documents(each for each in now.runs if each.verification.is_verified),
-        "verification": ArtifactVerificationSerializer(now.runs, many=True).data,
-        "barred": BarOnSerializer(barred_in([(environment, now)])[environment.pk], many=True).data,
+        "release": state.release or None,
+        "change_request": state.number,
+        "since": state.since,
+        "should_run": _documents(state.runs),
+        "runs": _documents(version for version in state.runs if version.verification.is_verified),
+        "verification": ArtifactVerificationSerializer(state.runs, many=True).data,
+        "barred": BarOnSerializer(
+            barred_in([(environment, state)])[environment.pk], many=True
+        ).data,
         "may_begin": _may_begin(environment, at),
-        "lock": LockSerializer(standing_lock).data if (standing_lock := lock.first()) else None,
-        "doubts": [each.sentence for each in now.doubts],
+        "lock": LockSerializer(active_lock).data if (active_lock := lock.first()) else None,
+        "doubts": [unknown.sentence for unknown in state.doubts],
         "pinned": PinnedSerializer(pinned).data if pinned else None,
         "findings": FoundSerializer(findings_in(environment), many=True).data,
-        "observed": observed(seen_in([environment.pk])[environment.pk], now),
+        "observed": observed(seen_in([environment.pk])[environment.pk], state),
     }
 
 
-def observed(seen: Seen, now: Now) -> dict[str, Any]:
-    """Return what was seen, with who approved it."""
+def observed(live_state: Seen, state: Now) -> dict[str, Any]:
+    """Serialize the live state, with the change request that approved each image."""
     return {
-        "at": seen.at,
-        "is_known": seen.is_known,
-        "why_not": seen.why_not,
+        "at": live_state.at,
+        "is_known": live_state.is_known,
+        "why_not": live_state.why_not,
         "images": [
-            {**each.image.as_json(), "approved_by": each.running.number if each.running else None}
-            for each in compared(seen, now)
+            {
+                **comparison.image.as_json(),
+                "approved_by": comparison.running.number if comparison.running else None,
+            }
+            for comparison in compared(live_state, state)
         ],
     }
 
 
 def _may_begin(environment: Environment, at: datetime) -> dict[str, Any]:
     calendar = calendar_of(environment, at=at)
-    reasons = [hold.sentence for hold in of_calendar(calendar, at)]
-    opens = calendar.opening(at) if reasons else None
-    return MayBeginSerializer({"now": not reasons, "reasons": reasons, "next_opening": opens}).data
+    reasons = [blocker.sentence for blocker in of_calendar(calendar, at)]
+    next_opening = calendar.opening(at) if reasons else None
+    return MayBeginSerializer(
+        {"now": not reasons, "reasons": reasons, "next_opening": next_opening}
+    ).data
 
 
-def _documents(running: Iterable[Running]) -> list[dict[str, Any]]:
+def _documents(versions: Iterable[Running]) -> list[dict[str, Any]]:
     return [
         {
-            "artifact": each.artifact,
-            "kind": each.kind,
-            "version": each.version,
-            "artifact_version": each.version_id,
-            "digest": each.digest,
-            "release": each.release,
-            "change_request": each.number,
+            "artifact": version.artifact,
+            "kind": version.kind,
+            "version": version.version,
+            "artifact_version": version.version_id,
+            "digest": version.digest,
+            "release": version.release,
+            "change_request": version.number,
         }
-        for each in running
+        for version in versions
     ]

@@ -1,4 +1,4 @@
-"""What is wrong about what runs, and about models: one list, and the ways out."""
+"""API views to list findings and to accept, revert or adopt them."""
 
 from typing import Any
 
@@ -21,7 +21,7 @@ from releases.api.polled import document_of
 
 
 class FoundSerializer(serializers.Serializer[Any]):
-    """Something that is otherwise than it should be."""
+    """A finding: a tracked problem with an environment or a model."""
 
     id = serializers.IntegerField()
     project = serializers.CharField(source="project.slug")
@@ -30,18 +30,18 @@ class FoundSerializer(serializers.Serializer[Any]):
         source="model.name",
         allow_null=True,
         default=None,
-        help_text="In its registry; null for what runs.",
+        help_text="The model's name in its registry. Null for environment findings.",
     )
     kind = serializers.CharField()
     title = serializers.SerializerMethodField()
-    place = serializers.CharField(help_text="The workload and container; empty for a model.")
+    place = serializers.CharField(help_text="The workload and container. Empty for a model.")
     severity = serializers.ChoiceField(Severity.choices)
     sentence = serializers.CharField()
     owner = serializers.CharField(
         source="owner.username",
         allow_null=True,
         default=None,
-        help_text="Who asked for what should be there, or accepted what is.",
+        help_text="The user who requested the approved version, or who accepted the risk.",
     )
     state = serializers.ChoiceField(FindingState.choices)
     found_at = serializers.DateTimeField()
@@ -50,25 +50,23 @@ class FoundSerializer(serializers.Serializer[Any]):
     comment = serializers.CharField()
 
     def get_title(self, finding: Finding) -> str:
-        """Return the kind in words."""
+        """Return the title of the finding's kind."""
         return title_of(finding)
 
 
 class ReasonSerializer(StrictSerializer):
-    """Why."""
+    """The reason for the request."""
 
     reason = Text(max_length=LONGEST_REASON)
 
 
 class AcceptanceSerializer(ReasonSerializer):
-    """Why it may be so, and until when; without a time until something else runs there."""
+    """A risk acceptance. Without `until`, it lasts until the live state changes."""
 
     until = Moment(required=False, allow_null=True)
 
 
 class FoundFilter(filters.FilterSet):
-    """Which findings."""
-
     state = filters.ChoiceFilter(choices=FindingState.choices)
     project = filters.CharFilter("project__slug")
     environment = filters.CharFilter("environment__name", "now_or_formerly")
@@ -87,26 +85,26 @@ class FoundView(Endpoint):
 
     @call(
         "findings",
-        "List what is wrong about what runs, and about models",
+        "List findings",
         name="findings_list",
         answer=FoundSerializer(many=True),
     )
     def get(self, request: Request) -> Response:
-        """Newest first. They open and close by themselves."""
+        """Returns the newest findings first. Findings are opened and resolved automatically."""
         rows = Finding.objects.visible_to(self.caller).select_related(*_ALONG)
         return self.listed(rows, FoundSerializer)
 
 
 class FindingEndpoint(Endpoint):
-    """What the calls about one finding share."""
+    """Base class for views that act on one finding."""
 
     required_scope = Scope.CHANGES
 
     def finding(self, pk: int) -> Finding:
-        """Return the finding that the address names.
+        """Return the finding with this ID.
 
         Raises:
-            NotFound: there is none, or the caller may not see its project.
+            NotFound: the finding does not exist, or the caller cannot view its project.
         """
         visible = Finding.objects.visible_to(self.caller).select_related(
             *_ALONG, "environment__project"
@@ -114,7 +112,7 @@ class FindingEndpoint(Endpoint):
         return one(visible.filter(pk=pk), f"no finding {pk}")
 
     def asked(self, number: int) -> HttpResponse:
-        """Answer with the change request that was opened."""
+        """Return a 201 response with the new change request."""
         return self.written(document_of(number, caller=self.caller), 201)
 
 
@@ -123,14 +121,17 @@ class AcceptView(FindingEndpoint):
 
     @call(
         "findings",
-        "Accept what was found",
+        "Accept the risk of a finding",
         name="findings_accept",
         body=AcceptanceSerializer,
         answer=FoundSerializer,
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Needs ``deploy_to_environment``. It is open again when the time is over or something else runs."""
+        """The finding reopens when `until` passes or the live state changes.
+
+        Requires `deploy_to_environment`.
+        """
         finding = self.finding(pk)
         fields = self.body(AcceptanceSerializer)
         return Response(FoundSerializer(accept_finding(finding, **fields, by=self.caller)).data)
@@ -141,7 +142,7 @@ class RestoreView(FindingEndpoint):
 
     @call(
         "findings",
-        "Ask for the approved to be put back",
+        "Revert drift",
         name="findings_restore",
         body=ReasonSerializer,
         answer=ChangeRequestSerializer,
@@ -149,7 +150,7 @@ class RestoreView(FindingEndpoint):
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, pk: int) -> HttpResponse:
-        """Needs ``submit_change``. Opens a change request of the kind ``rollback``, as policy decides."""
+        """Submits a `rollback` change request, which is subject to the policy. Requires `submit_change`."""
         finding = self.finding(pk)
         fields = self.body(ReasonSerializer)
         return self.asked(restore(finding, **fields, by=self.caller).number)
@@ -160,7 +161,7 @@ class AdoptView(FindingEndpoint):
 
     @call(
         "findings",
-        "Ask for what runs to be approved",
+        "Adopt the live state",
         name="findings_adopt",
         body=ReasonSerializer,
         answer=ChangeRequestSerializer,
@@ -168,7 +169,10 @@ class AdoptView(FindingEndpoint):
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, pk: int) -> HttpResponse:
-        """Needs ``submit_change``, and what registering and sealing need where nobody did either yet."""
+        """Submits a change request for the running image. Requires `submit_change`.
+
+        If the version or release does not exist yet, also requires the permission to create it.
+        """
         finding = self.finding(pk)
         fields = self.body(ReasonSerializer)
         return self.asked(adopt(finding, **fields, by=self.caller).number)

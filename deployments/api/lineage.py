@@ -1,4 +1,4 @@
-"""Lineage over REST: the graph from data to where it runs, in nodes and edges."""
+"""API views for lineage graphs."""
 
 from dataclasses import asdict
 from typing import Any
@@ -22,46 +22,49 @@ from releases.parsers.pins import ALGORITHMS, STRENGTHS
 
 
 class NodeSerializer(serializers.Serializer[Any]):
-    """One thing on the way from data to where it runs."""
+    """A dataset, training run, version, release or deployment."""
 
-    id = serializers.CharField(help_text="Stable for the same thing; part of no other address.")
-    kind = serializers.ChoiceField([(str(each), str(each)) for each in Kind])
+    id = serializers.CharField(help_text="A stable node ID. It is not used in any other endpoint.")
+    kind = serializers.ChoiceField([(str(kind), str(kind)) for kind in Kind])
     name = serializers.CharField()
     detail = serializers.CharField()
-    digest = serializers.CharField(help_text="Of data sets and versions; empty for none.")
+    digest = serializers.CharField(
+        help_text="The digest of a dataset or version. Empty if there is none."
+    )
     strength = serializers.ChoiceField(
-        [(each, each) for each in STRENGTHS],
+        [(strength, strength) for strength in STRENGTHS],
         allow_blank=True,
-        help_text="Of data sets: whether the digest identifies the content.",
+        help_text="For datasets: how reliably the digest identifies the content.",
     )
     algorithm = serializers.ChoiceField(
-        [(each, known.words) for each, known in ALGORITHMS.items() if each],
+        [(name, algorithm.words) for name, algorithm in ALGORITHMS.items() if name],
         allow_blank=True,
-        help_text="Of data sets: how the digest was made.",
+        help_text="For datasets: the digest algorithm.",
     )
     state = serializers.CharField(
-        help_text="Of deployments: serving, replaced, or the deployment's own state."
+        help_text="For deployments: `serving`, `replaced`, or the deployment's own state."
     )
     at = serializers.DateTimeField(
-        allow_null=True, help_text="When a release was sealed, or a deployment ended or began."
+        allow_null=True,
+        help_text="When the release was created, or when the deployment ended or started.",
     )
-    level = serializers.IntegerField(help_text="Column from the left, beginning with 0.")
+    level = serializers.IntegerField(help_text="The zero-based column, from the left.")
     is_subject = serializers.BooleanField()
     is_live = serializers.BooleanField(
-        help_text="Whether it serves now, or something that serves now was made from it."
+        help_text="Whether the node is currently deployed, or is an input of a node that is."
     )
-    url = serializers.CharField(help_text="Its page, empty for none.")
+    url = serializers.CharField(help_text="The URL of the node's page. Empty if there is none.")
 
 
 class EdgeSerializer(serializers.Serializer[Any]):
-    """One thing went into another; from a lower level to a higher one."""
+    """A link from an input to its output, always from a lower level to a higher one."""
 
     source = serializers.CharField()  # type: ignore[assignment]  # a field's name that the base class uses otherwise
     target = serializers.CharField()
 
 
 class LineageSerializer(serializers.Serializer[Any]):
-    """The graph; ``remarks`` say what nobody knows and what was left out."""
+    """A lineage graph. `remarks` lists missing and omitted information."""
 
     nodes = NodeSerializer(many=True)
     edges = EdgeSerializer(many=True)
@@ -73,15 +76,15 @@ class VersionLineageView(Endpoint):
 
     @call(
         "lineage",
-        "Read the lineage of a version",
+        "Get the lineage of an artifact version",
         name="artifact_version_lineage",
         answer=LineageSerializer,
     )
     def get(self, request: Request, pk: int) -> Response:
-        """Data, training run, the version and what stands beside it, releases, deployments."""
+        """Includes datasets, the training run, releases with their other versions, and deployments."""
         visible = ArtifactVersion.objects.visible_to(self.caller)
-        found = visible.filter(pk=pk).select_related("artifact__project")
-        version = one(found, f"no artifact version {pk}")
+        versions = visible.filter(pk=pk).select_related("artifact__project")
+        version = one(versions, f"no artifact version {pk}")
         return _answer(lineage_of(version, bounds=FOR_THE_API))
 
 
@@ -90,12 +93,12 @@ class ModelVersionLineageView(Endpoint):
 
     @call(
         "lineage",
-        "Read the lineage of a model version",
+        "Get the lineage of a model version",
         name="model_version_lineage",
         answer=LineageSerializer,
     )
     def get(self, request: Request, pk: int) -> Response:
-        """Before its digest is known: only where it comes from."""
+        """Until the version's digest is known, the graph contains only its inputs."""
         visible = ModelVersion.objects.visible_to(self.caller).filter(pk=pk)
         related = visible.select_related(
             "model__registry__project", "model__artifact", "artifact_version"
@@ -109,12 +112,12 @@ class EnvironmentLineageView(Endpoint):
 
     @call(
         "lineage",
-        "Read which data is behind what runs in an environment",
+        "Get the lineage of an environment",
         name="environments_lineage",
         answer=LineageSerializer,
     )
     def get(self, request: Request, slug: str, name: str) -> Response:
-        """Everything that runs there now, the releases that brought it, and what it was made from."""
+        """Includes every deployed version with its release and its inputs."""
         environment = self.environment(slug, name)
         graph = lineage_of_environment(environment, bounds=FOR_THE_API)
         return _answer(graph)

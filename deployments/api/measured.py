@@ -1,4 +1,4 @@
-"""How what runs in an environment did over time, over REST."""
+"""API view for an artifact's metric history in an environment."""
 
 from typing import Any
 
@@ -13,10 +13,12 @@ from deployments.measured.courses import arrivals_of, courses_of
 
 
 class ArrivalSerializer(serializers.Serializer[Any]):
-    """A version that came with a release."""
+    """The period in which a version was deployed."""
 
     at = serializers.DateTimeField()
-    until = serializers.DateTimeField(allow_null=True, help_text="Null: it is there now.")
+    until = serializers.DateTimeField(
+        allow_null=True, help_text="Null if the version is still deployed."
+    )
     version = serializers.CharField()
     artifact_version = serializers.IntegerField(source="version_id")
     release = serializers.CharField()
@@ -24,7 +26,7 @@ class ArrivalSerializer(serializers.Serializer[Any]):
 
 
 class PointSerializer(serializers.Serializer[Any]):
-    """One value."""
+    """A metric value."""
 
     at = serializers.DateTimeField()
     value = serializers.FloatField()
@@ -32,14 +34,14 @@ class PointSerializer(serializers.Serializer[Any]):
 
 
 class CourseSerializer(serializers.Serializer[Any]):
-    """One metric."""
+    """The time series of one metric."""
 
     name = serializers.CharField()
     points = PointSerializer(many=True)
 
 
 class MeasuredSerializer(serializers.Serializer[Any]):
-    """Everything that was measured while the artifact ran there."""
+    """The metrics recorded while the artifact was deployed to the environment."""
 
     arrivals = ArrivalSerializer(many=True)
     metrics = CourseSerializer(many=True)
@@ -50,15 +52,15 @@ class MeasuredView(Endpoint):
 
     @call(
         "environments",
-        "Read how an artifact did over time in an environment",
+        "Get an artifact's metric history in an environment",
         name="environments_measured",
         answer=MeasuredSerializer,
     )
     def get(self, request: Request, slug: str, name: str, artifact: str) -> Response:
-        """From `metrics` reports about the versions that ran there, with the releases that brought them."""
+        """Returns the values from `metrics` reports for the deployed versions, and their releases."""
         environment = self.environment(slug, name)
-        arrivals = arrivals_of(environment, artifact)
-        if not arrivals:
-            raise NotFound(f"{artifact} never ran in {name}.")
-        found = {"arrivals": arrivals, "metrics": courses_of(environment, arrivals)}
-        return Response(MeasuredSerializer(found).data)
+        periods = arrivals_of(environment, artifact)
+        if not periods:
+            raise NotFound(f"{artifact} has never been deployed to {name}.")
+        history = {"arrivals": periods, "metrics": courses_of(environment, periods)}
+        return Response(MeasuredSerializer(history).data)

@@ -1,4 +1,4 @@
-"""The way back, and the pin that it leaves."""
+"""API views to roll back and unpin an environment."""
 
 from django.http import HttpResponse
 from rest_framework.request import Request
@@ -16,14 +16,14 @@ from releases.models import Release
 
 
 class WayBackSerializer(StrictSerializer):
-    """Why, and to what; without a release to what ran there before."""
+    """A rollback request. Without `release`, the previous release is used."""
 
     reason = Text(max_length=4000)
-    release = Text(max_length=128, required=False, help_text="By version.")
+    release = Text(max_length=128, required=False, help_text="The release version.")
 
 
 class LetGoSerializer(StrictSerializer):
-    """Why the environment may change again."""
+    """The reason for unpinning the environment."""
 
     reason = Text(max_length=LONGEST_REASON)
 
@@ -35,7 +35,7 @@ class RollbackView(Endpoint):
 
     @call(
         "environments",
-        "Ask for the way back",
+        "Roll back an environment",
         name="environments_roll_back",
         body=WayBackSerializer,
         answer=ChangeRequestSerializer,
@@ -43,10 +43,10 @@ class RollbackView(Endpoint):
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, slug: str, name: str) -> HttpResponse:
-        """Needs ``submit_change``. Opens a change request to what was verified there before.
+        """Submits a change request for a previously verified release. Requires `submit_change`.
 
-        When it has arrived, the environment is pinned: only another rollback or an emergency change begins
-        there until somebody unpins it.
+        After the rollback is deployed, the environment is pinned: only rollbacks and emergency
+        changes can start until it is unpinned.
         """
         environment = self.environment(slug, name)
         fields = self.body(WayBackSerializer)
@@ -55,8 +55,10 @@ class RollbackView(Endpoint):
             release = Release.objects.filter(project=environment.project, version=version).first()
             if release is None:
                 raise InvalidInput.of("release", f"{slug} has no release {version!r:.80}.")
-        opened = roll_back(environment, reason=fields["reason"], release=release, by=self.caller)
-        return self.written(document_of(opened.number, caller=self.caller), 201)
+        change_request = roll_back(
+            environment, reason=fields["reason"], release=release, by=self.caller
+        )
+        return self.written(document_of(change_request.number, caller=self.caller), 201)
 
 
 class UnpinView(Endpoint):
@@ -66,13 +68,13 @@ class UnpinView(Endpoint):
 
     @call(
         "environments",
-        "Let a pinned environment change again",
+        "Unpin an environment",
         name="environments_unpin",
         body=LetGoSerializer,
         status=204,
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, slug: str, name: str) -> HttpResponse:
-        """Needs ``deploy_to_environment``. What the pin held goes on."""
+        """Changes blocked by the pin continue. Requires `deploy_to_environment`."""
         unpin(self.environment(slug, name), **self.body(LetGoSerializer), by=self.caller)
         return HttpResponse(status=204)

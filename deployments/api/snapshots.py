@@ -1,4 +1,4 @@
-"""What ran in an environment, and when."""
+"""API view for the history of an environment's live state."""
 
 from typing import Any
 
@@ -21,9 +21,10 @@ class ImageThenSerializer(SeenImageSerializer):
 
 
 class SnapshotSerializer(serializers.Serializer[Any]):
-    """Everything that ran from a moment on, until the next snapshot.
+    """The live state from a point in time until the next snapshot.
 
-    Where ``is_known`` is false, the cluster did not answer from then on, and ``images`` was seen last.
+    If `is_known` is false, the cluster was unavailable from that time, and `images` is the last
+    observation.
     """
 
     id = serializers.IntegerField()
@@ -44,18 +45,22 @@ class SnapshotsView(Endpoint):
 
     @call(
         "environments",
-        "Read what ran in an environment, and when",
+        "List an environment's live state snapshots",
         name="snapshots_list",
         answer=SnapshotSerializer(many=True),
         parameters=[
-            query("at", OpenApiTypes.DATETIME, "Only what ran at this moment."),
+            query(
+                "at",
+                OpenApiTypes.DATETIME,
+                "Return only the snapshot that was current at this time.",
+            ),
         ],
     )
     def get(self, request: Request, slug: str, name: str) -> Response:
-        """Newest first. There is a new one whenever something else runs than before."""
+        """Returns the newest snapshots first. A snapshot is taken whenever the live state changes."""
         rows = Snapshot.objects.filter(environment=self.environment(slug, name))
         if "at" in request.query_params:
-            asked = _AskedSerializer(data={"at": request.query_params["at"]})
-            asked.is_valid(raise_exception=True)
-            rows = rows.filter(pk__in=rows.at(asked.validated_data["at"]).values("pk")[:1])
+            serializer = _AskedSerializer(data={"at": request.query_params["at"]})
+            serializer.is_valid(raise_exception=True)
+            rows = rows.filter(pk__in=rows.at(serializer.validated_data["at"]).values("pk")[:1])
         return self.listed(rows, SnapshotSerializer)

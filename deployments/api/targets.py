@@ -1,4 +1,4 @@
-"""How an environment is reached, and which workloads run which artifacts there."""
+"""API views for deployment targets and their workload bindings."""
 
 from typing import Any
 
@@ -26,7 +26,7 @@ MOST_REPLICAS = 32767
 
 
 class BindingSerializer(serializers.Serializer[Any]):
-    """Which container of which workload runs an image, or which InferenceService serves a model."""
+    """A binding of an image to a container, or of a model to an InferenceService."""
 
     id = serializers.IntegerField()
     artifact = serializers.CharField(source="artifact.name")
@@ -36,11 +36,11 @@ class BindingSerializer(serializers.Serializer[Any]):
     replicas = serializers.IntegerField(allow_null=True)
     adopt = serializers.BooleanField()
     security_context = serializers.DictField(
-        help_text="Of the container; empty: the workload's own."
+        help_text="The container's security context. If empty, the workload's own is kept."
     )
     model_format = serializers.CharField()
     runtime = serializers.CharField()
-    serving_mode = serializers.CharField(help_text="Of an InferenceService: Standard or Knative.")
+    serving_mode = serializers.CharField(help_text="For an InferenceService: Standard or Knative.")
     canary_percents = serializers.ListField(child=serializers.IntegerField())
     canary_hold_seconds = serializers.IntegerField()
 
@@ -49,10 +49,10 @@ Fields = dict[str, serializers.Field[Any, Any, Any, Any]]
 
 
 class TargetSerializer(serializers.Serializer[Any]):
-    """How an environment is reached; ``revision`` is part of what approvers sign."""
+    """An environment's deployment target. `revision` is part of the approval statement."""
 
     def get_fields(self) -> Fields:
-        """Return them with those of every executor."""
+        """Return the common fields and the fields of every executor."""
         return {
             "environment": serializers.CharField(source="environment.name"),
             "executor": serializers.ChoiceField(choices()),
@@ -64,10 +64,10 @@ class TargetSerializer(serializers.Serializer[Any]):
 
 
 class WantedTargetSerializer(StrictSerializer):
-    """How the environment is to be reached: by a cluster and a namespace, by a webhook, or by hand."""
+    """The settings of a deployment target: a cluster and namespace, a webhook, or manual deployment."""
 
     def get_fields(self) -> Fields:
-        """Return them with those of every executor."""
+        """Return the common fields and the fields of every executor."""
         return {
             "executor": Choice(choices()),
             **{name: field.in_request() for name, field in target_fields().items()},
@@ -76,29 +76,34 @@ class WantedTargetSerializer(StrictSerializer):
 
 
 class NewBindingSerializer(StrictSerializer):
-    """A container that is to run an image of the project, or an InferenceService for a model."""
+    """A new binding of an image to a container, or of a model to an InferenceService."""
 
-    artifact = Text(max_length=200, help_text="By name.")
+    artifact = Text(max_length=200, help_text="The artifact name.")
     workload = Text(max_length=63)
     container = Text(
         max_length=63,
         required=False,
         allow_blank=True,
-        help_text="Of a Deployment, which needs one.",
+        help_text="The container name. Required for workloads that run images.",
     )
     workload_kind = Choice(list(WORKLOADS), required=False)
     replicas = Whole(min_value=0, max_value=MOST_REPLICAS, required=False, allow_null=True)
     adopt = serializers.BooleanField(required=False)
     security_context = serializers.DictField(
         required=False,
-        help_text='Of the container, as Kubernetes spells it, such as {"runAsNonRoot": true}; without it, '
-        "the workload's own.",
+        help_text=(
+            'The container\'s security context in Kubernetes format, such as {"runAsNonRoot": '
+            "true}. If omitted, the workload's own is kept."
+        ),
     )
     model_format = Text(
         max_length=40,
         required=False,
         allow_blank=True,
-        help_text="KServe's name, such as sklearn; without it, as the model's flavours say.",
+        help_text=(
+            "The KServe model format, such as sklearn. If omitted, it is derived from the "
+            "model's flavors."
+        ),
     )
     runtime = Text(max_length=63, required=False, allow_blank=True)
     serving_mode = Choice([str(mode) for mode in ServingMode], required=False)
@@ -106,7 +111,7 @@ class NewBindingSerializer(StrictSerializer):
         child=Whole(min_value=1, max_value=99),
         required=False,
         max_length=MOST_PARTS,
-        help_text="The parts of the requests that a new model gets, one after the other.",
+        help_text="The traffic percentages that a new model receives, in order.",
     )
     canary_hold_seconds = Whole(min_value=0, max_value=LARGEST, required=False)
 
@@ -118,24 +123,27 @@ class TargetView(Endpoint):
 
     @call(
         "targets",
-        "Read how an environment is reached",
+        "Get an environment's deployment target",
         name="targets_read",
         answer=TargetSerializer,
     )
     def get(self, request: Request, slug: str, name: str) -> Response:
-        """With its bindings; 404 when it has no target yet."""
+        """Includes the bindings. Returns 404 if the environment has no target."""
         return Response(_shown(self.environment(slug, name)))
 
     @call(
         "targets",
-        "Set how an environment is reached",
+        "Set an environment's deployment target",
         name="targets_set",
         body=WantedTargetSerializer,
         answer=TargetSerializer,
         scope=Scope.ADMIN,
     )
     def put(self, request: Request, slug: str, name: str) -> Response:
-        """Needs ``manage_project``. Bindings stay; approvals of open change requests are void then."""
+        """Keeps the bindings and invalidates the approvals of open change requests.
+
+        Requires `manage_project`.
+        """
         environment = self.environment(slug, name)
         fields = self.body(WantedTargetSerializer)
         set_target(environment, TargetSpec(**fields), by=self.caller)
@@ -157,7 +165,7 @@ class BindingsView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str, name: str) -> Response:
-        """Needs ``manage_project``. Approvals of open change requests are void then."""
+        """Invalidates the approvals of open change requests. Requires `manage_project`."""
         environment = self.environment(slug, name)
         fields = self.body(NewBindingSerializer)
         artifact = _artifact(environment, fields.pop("artifact"))
@@ -170,9 +178,9 @@ class BindingView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call("targets", "Unbind", name="bindings_remove", status=204, scope=Scope.ADMIN)
+    @call("targets", "Remove a binding", name="bindings_remove", status=204, scope=Scope.ADMIN)
     def delete(self, request: Request, slug: str, name: str, pk: int) -> Response:
-        """Needs ``manage_project``. What the container runs now, it runs on."""
+        """The workload keeps running its current version. Requires `manage_project`."""
         remove_binding(self.environment(slug, name), pk, by=self.caller)
         return Response(status=204)
 
@@ -181,7 +189,7 @@ def _shown(environment: Environment) -> Any:
     rows = Target.objects.filter(environment=environment).select_related("environment", "cluster")
     target = rows.prefetch_related("bindings__artifact").first()
     if target is None:
-        raise NotFound(f"{environment.name} has no target yet.")
+        raise NotFound(f"{environment.name} has no deployment target.")
     return TargetSerializer(target).data
 
 

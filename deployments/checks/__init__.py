@@ -1,1 +1,1 @@
-"""What must hold for some minutes after a change has arrived, or it goes back; a file in ``kinds`` is one."""
+"""Post-deploy checks, which must pass or the change is rolled back. Each module in ``kinds`` defines one."""

@@ -1,4 +1,4 @@
-"""What a kind of check says about itself, and what one look may find."""
+"""The base class and result types for post-deploy checks."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
@@ -10,11 +10,14 @@ from typing import Any, Final
 from catalog.models import Environment
 
 Wanted = Mapping[str, Any]
-"""One check as it was set up: ``{"kind", "name"?, "minutes", …}``; without floats, since people sign it."""
+"""A check's settings: ``{"kind", "name"?, "minutes", …}``.
+
+No floats, because the approval statement has them.
+"""
 
 
 class Outcome(StrEnum):
-    """What a look found. Inconclusive is no success."""
+    """The outcome of one probe. An inconclusive probe does not count as passing."""
 
     HOLDS = "holds"
     BROKEN = "broken"
@@ -23,27 +26,27 @@ class Outcome(StrEnum):
 
 @dataclass(frozen=True)
 class Look:
-    """One look, with a sentence that says what was seen."""
+    """The outcome of one probe, with a message."""
 
     outcome: Outcome
     sentence: str
 
 
 CHECK: Final = "check"
-"""In a deployment step's record: the check that it is about."""
+"""The key of the check's settings in a deployment step's record."""
 WORD: Final = "word"
-"""There too: ``succeeded`` or ``failed``, once a person has said it."""
+"""The key of a manual verification's result in the record: ``succeeded`` or ``failed``."""
 
 
 class CheckKind(ABC):
-    """One sort of check.
+    """A kind of post-deploy check.
 
     Attributes:
-        name: how targets and clients name it, so it never changes.
-        title: how people read it.
-        needs: members that one has to have, each with what it is.
-        takes: members that it may have.
-        is_said: whether a person says it, within its minutes, instead of holding for as long.
+        name: the stable identifier used by targets and API clients.
+        title: the display name.
+        needs: the required fields, with a description of each.
+        takes: the optional fields.
+        is_said: whether a user reports the result. ``minutes`` is then a deadline, not a duration.
     """
 
     name: str
@@ -52,10 +55,10 @@ class CheckKind(ABC):
     takes: Mapping[str, str] = {}
     is_said: bool = False
 
-    def complaint(self, wanted: Wanted) -> str:
-        """Return what is wrong with one, beyond what is missing; empty if nothing is."""
+    def complaint(self, config: Wanted) -> str:
+        """Return a validation error for settings that have all required fields, or an empty string."""
         return ""
 
     @abstractmethod
-    def look(self, wanted: Wanted, environment: Environment, since: datetime) -> Look:
-        """Look once; never raise for what the other side does."""
+    def look(self, config: Wanted, environment: Environment, since: datetime) -> Look:
+        """Probe once. Errors of the probed system are returned as a result, never raised."""

@@ -1,4 +1,4 @@
-"""Finds the kinds of check, and judges what somebody set up."""
+"""Load the kinds of post-deploy check and validate their settings."""
 
 from collections.abc import Iterator, Mapping
 from functools import cache
@@ -9,64 +9,65 @@ from deployments.checks import kinds
 from deployments.checks.kind import CHECK, WORD, CheckKind, Wanted
 
 LONGEST: Final = 120
-"""Minutes."""
 MOST: Final = 10
 _ALL: Final = frozenset({"kind", "name", "minutes"})
 
 
 @cache
 def known_checks() -> dict[str, CheckKind]:
-    """Return every kind by its name."""
-    found = [module.KIND for module in load_modules(kinds)]
-    return {each.name: each for each in sorted(found, key=lambda each: each.name)}
+    """Return the check kinds by name."""
+    loaded = [module.KIND for module in load_modules(kinds)]
+    return {kind.name: kind for kind in sorted(loaded, key=lambda kind: kind.name)}
 
 
 def complaints_of_checks(checks: Any) -> list[str]:
-    """Return what is wrong with a target's checks, a sentence each."""
+    """Return the validation errors for a target's checks."""
     if not isinstance(checks, list):
         return ['Use a list, such as [{"kind": "http", "address": "https://…", "minutes": 5}].']
     if len(checks) > MOST:
-        return [f"Use at most {MOST}."]
+        return [f"Use at most {MOST} checks."]
     return [
-        f"Check {place}: {said}" for place, each in enumerate(checks, 1) for said in _wrong(each)
+        f"Check {index}: {error}"
+        for index, check in enumerate(checks, 1)
+        for error in _wrong(check)
     ]
 
 
-def _wrong(wanted: Any) -> Iterator[str]:
-    if not isinstance(wanted, Mapping):
-        yield "use an object."
+def _wrong(config: Any) -> Iterator[str]:
+    if not isinstance(config, Mapping):
+        yield "must be a JSON object."
         return
-    kind = known_checks().get(str(wanted.get("kind")))
+    kind = known_checks().get(str(config.get("kind")))
     if kind is None:
-        yield f"its kind is one of {', '.join(known_checks())}."
+        yield f"kind must be one of {', '.join(known_checks())}."
         return
-    known = _ALL | kind.needs.keys() | kind.takes.keys()
-    if strange := sorted(set(wanted) - known):
-        yield f"{kind.title} has no {', '.join(map(str, strange))[:200]}."
-    missing = [name for name in kind.needs if not wanted.get(name)]
-    yield from (f"it lacks {name}: {kind.needs[name]}." for name in missing)
-    yield from _odd_values(kind, wanted, is_whole=not missing)
+    allowed = _ALL | kind.needs.keys() | kind.takes.keys()
+    if unknown := sorted(set(config) - allowed):
+        yield f"unknown fields for {kind.title}: {', '.join(map(str, unknown))[:200]}."
+    missing = [name for name in kind.needs if not config.get(name)]
+    yield from (f"{name} is required: {kind.needs[name]}." for name in missing)
+    yield from _odd_values(kind, config, is_whole=not missing)
 
 
-def _odd_values(kind: CheckKind, wanted: Wanted, *, is_whole: bool) -> Iterator[str]:
-    minutes = wanted.get("minutes", 0)
+def _odd_values(kind: CheckKind, config: Wanted, *, is_whole: bool) -> Iterator[str]:
+    minutes = config.get("minutes", 0)
     if type(minutes) is not int or not 0 <= minutes <= LONGEST:
-        yield f"minutes is a whole number up to {LONGEST}."
-    texts = [each for name, each in wanted.items() if name not in {"minutes", "status"}]
-    if any(not isinstance(each, str) or len(each) > 2000 for each in texts):  # noqa: PLR2004 -- characters
-        yield "all but minutes is text of at most 2000 characters."
-    elif is_whole and (said := kind.complaint(wanted)):
-        yield said
+        yield f"minutes must be an integer from 0 to {LONGEST}."
+    texts = [value for name, value in config.items() if name not in {"minutes", "status"}]
+    if any(not isinstance(text, str) or len(text) > 2000 for text in texts):  # noqa: PLR2004 -- characters
+        yield "all fields except minutes and status must be strings of at most 2000 characters."
+    elif is_whole and (error := kind.complaint(config)):
+        yield error
 
 
-def title_of(wanted: Wanted) -> str:
-    """Return what people call a check."""
-    return str(wanted.get("name") or known_checks()[wanted["kind"]].title)
+def title_of(config: Wanted) -> str:
+    """Return the check's display name."""
+    return str(config.get("name") or known_checks()[config["kind"]].title)
 
 
 def waits_for_word(record: Mapping[str, Any]) -> bool:
-    """Return whether the step with this record is a check that a person still has to answer."""
-    wanted = record.get(CHECK)
-    if not wanted or WORD in record:
+    """Return whether the step with this record is a pending manual verification."""
+    config = record.get(CHECK)
+    if not config or WORD in record:
         return False
-    return known_checks()[wanted["kind"]].is_said
+    return known_checks()[config["kind"]].is_said

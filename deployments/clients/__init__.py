@@ -1,1 +1,1 @@
-"""Ports to what the portal deploys to, and their adapters."""
+"""Client interfaces for Kubernetes and KServe, and their implementations."""

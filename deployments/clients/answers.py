@@ -1,4 +1,4 @@
-"""What an API server's answers mean: may it help to try again, and what to tell people."""
+"""Convert Kubernetes API error responses to transient or permanent errors."""
 
 import json
 import re
@@ -25,98 +25,102 @@ from deployments.clients.cluster import (
 Object = dict[str, Any]
 
 _WARNING = re.compile(r'299 \S+ "((?:[^"\\]|\\.)*)"')
-"""One of the ``Warning`` headers (RFC 7234, 5.5) in which the API server says what it does not refuse."""
+"""Matches one ``Warning`` header (RFC 7234, section 5.5)."""
 _MANAGER = re.compile(r'conflict with "([^"]*)"')
 _TYPED = "failed to create typed patch object"
-"""The real server answers 500 to a manifest that does not fit its schema. It never will."""
+"""The API server returns 500 for a manifest that violates its schema. Retrying cannot help."""
 
 _TRY_AGAIN = frozenset({HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS, HTTPStatus.GONE})
 
 
 def not_reached(host: str, error: HTTPError) -> ClusterError:
-    """Say why there was no answer at all."""
+    """Return the error for a request that got no response."""
     cause = getattr(error, "reason", None) or error
     if isinstance(cause, SSLError):
         return ClusterRefused(
-            f"The certificate of the cluster at {host} is not trusted: {cause.args[0]}. "
-            "The certificate authority must be configured for this cluster."
+            f"The certificate of the cluster at {host} is not trusted: {cause.args[0]}. Configure "
+            "the cluster's certificate authority."
         )
-    is_refused = isinstance(cause, NewConnectionError)  # which calls itself a timeout, too
+    is_refused = isinstance(cause, NewConnectionError)  # a subclass of ConnectTimeoutError
     if isinstance(cause, ConnectTimeoutError | ReadTimeoutError) and not is_refused:
-        return ClusterUnavailable(f"The cluster at {host} did not answer in time.")
+        return ClusterUnavailable(f"The request to the cluster at {host} timed out.")
     return ClusterUnavailable(
         f"The cluster at {host} could not be reached ({type(cause).__name__})."
     )
 
 
-def refusal(host: str, status: int, body: str, about: str) -> ClusterError:
-    """Turn an error status into an error of the port. ``about`` is what was asked for."""
-    answer = _read_status(body)
-    message = answer.get("message") or f"status {status}"
-    conflicts = _conflicts(answer)
+def refusal(host: str, status: int, body: str, resource: str) -> ClusterError:
+    """Return the error for an HTTP error status. ``about`` names the requested resource."""
+    payload = _read_status(body)
+    message = payload.get("message") or f"status {status}"
+    conflicts = _conflicts(payload)
     if conflicts:
-        return _in_conflict(about, conflicts)
-    if _may_help(status, answer):
-        return ClusterUnavailable(f"The cluster at {host} could not do it now: {message}")
+        return _in_conflict(resource, conflicts)
+    if _may_help(status, payload):
+        return ClusterUnavailable(f"The cluster at {host} is temporarily unavailable: {message}")
     if status == HTTPStatus.UNAUTHORIZED:
-        sentence = f"The cluster at {host} does not accept the portal's credentials."
-        return NotAllowed(sentence, status=status)
+        error_message = f"The cluster at {host} rejected Gatehouse's credentials."
+        return NotAllowed(error_message, status=status)
     if status == HTTPStatus.FORBIDDEN:
-        sentence = f"The cluster does not allow the portal to do this to {about}: {message}"
-        return NotAllowed(sentence, status=status)
+        error_message = f"The cluster denied Gatehouse access to {resource}: {message}"
+        return NotAllowed(error_message, status=status)
     if status == HTTPStatus.NOT_FOUND:
-        return _missing(about, answer, message)
-    return ClusterRefused(f"The cluster refused {about}: {message}", status=status)
+        return _missing(resource, payload, message)
+    return ClusterRefused(f"The cluster rejected {resource}: {message}", status=status)
 
 
-def _missing(about: str, answer: Object, message: str) -> ClusterRefused:
-    details, status = answer.get("details") or {}, HTTPStatus.NOT_FOUND
+def _missing(resource: str, payload: Object, message: str) -> ClusterRefused:
+    details, status = payload.get("details") or {}, HTTPStatus.NOT_FOUND
     if details.get("kind") == "namespaces":
         return ClusterRefused(
-            f"The cluster has no namespace {details.get('name', '')}. Make it there, or name another one in "
-            "the environment's target.",
+            f"Namespace {details.get('name', '')} does not exist in the cluster. Create it, or "
+            "change the namespace of the deployment target.",
             status=status,
         )
-    return WorkloadMissing(f"{about} is not in the cluster: {message}", status=status)
+    return WorkloadMissing(f"{resource} was not found in the cluster: {message}", status=status)
 
 
 def warnings_in(headers: str) -> tuple[str, ...]:
-    """Return the texts of all ``Warning`` headers, which arrive joined by commas."""
-    return tuple(re.sub(r"\\(.)", r"\1", found) for found in _WARNING.findall(headers))
+    """Parse the comma-joined ``Warning`` headers into messages."""
+    return tuple(re.sub(r"\\(.)", r"\1", warning) for warning in _WARNING.findall(headers))
 
 
-def _may_help(status: int, answer: Object) -> bool:
+def _may_help(status: int, payload: Object) -> bool:
     if status == HTTPStatus.CONFLICT:
-        # Somebody wrote at the same moment; AlreadyExists is no such thing.
-        return answer.get("reason") == "Conflict"
+        # A concurrent write can be retried; AlreadyExists cannot.
+        return payload.get("reason") == "Conflict"
     if status >= HTTPStatus.INTERNAL_SERVER_ERROR:
-        return _TYPED not in answer.get("message", "")
+        return _TYPED not in payload.get("message", "")
     return status in _TRY_AGAIN
 
 
 def _read_status(body: str) -> Object:
     try:
-        answer = json.loads(body)
+        payload = json.loads(body)
     except ValueError:
         return {}
-    return answer if isinstance(answer, dict) else {}
+    return payload if isinstance(payload, dict) else {}
 
 
-def _conflicts(answer: Object) -> tuple[FieldConflict, ...]:
-    causes = (answer.get("details") or {}).get("causes") or []
-    found = []
+def _conflicts(payload: Object) -> tuple[FieldConflict, ...]:
+    causes = (payload.get("details") or {}).get("causes") or []
+    conflicts = []
     for cause in causes:
         if cause.get("reason") == "FieldManagerConflict":
-            who = _MANAGER.search(cause.get("message", ""))
-            found.append(FieldConflict(who[1] if who else "somebody else", cause.get("field", "")))
-    return tuple(found)
+            match = _MANAGER.search(cause.get("message", ""))
+            conflicts.append(
+                FieldConflict(match[1] if match else "another manager", cause.get("field", ""))
+            )
+    return tuple(conflicts)
 
 
-def _in_conflict(about: str, conflicts: tuple[FieldConflict, ...]) -> ClusterRefused:
-    owned = "; ".join(f"{each.field} belongs to {each.manager!r}" for each in conflicts)
+def _in_conflict(resource: str, conflicts: tuple[FieldConflict, ...]) -> ClusterRefused:
+    owned = "; ".join(
+        f"{conflict.field} is owned by {conflict.manager!r}" for conflict in conflicts
+    )
     return ClusterRefused(
-        f"{about} is also managed by others: {owned}. They must give the field up, or the "
-        "binding must allow the portal to take it over.",
+        f"{resource} has field manager conflicts: {owned}. Release the fields from the other "
+        "manager, or allow the binding to take ownership.",
         status=HTTPStatus.CONFLICT,
         conflicts=conflicts,
     )

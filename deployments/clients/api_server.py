@@ -1,6 +1,7 @@
-"""An API server as the official client reaches it: request, list in pages, apply.
+"""Low-level requests to a Kubernetes API server: get, paginated list and server-side apply.
 
-One client per cluster and process: it holds a connection pool and, with TLS, a context that are dear to make.
+Use one client per cluster and process, because its connection pool and TLS context are expensive to
+create.
 """
 
 import json
@@ -31,7 +32,7 @@ PAGE = 500
 
 
 class ApiServer:
-    """What every call of the port is made of."""
+    """Base class with the HTTP operations that the cluster clients share."""
 
     def __init__(self, api: client.ApiClient, *, read_seconds: float = READ_SECONDS) -> None:
         self._api = api
@@ -48,7 +49,7 @@ class ApiServer:
     def _apply(
         self, workload: Workload, body: Object, *, dry_run: bool, force: bool
     ) -> tuple[Object, tuple[str, ...]]:
-        """Apply, and return the object with what the server warned of."""
+        """Apply the manifest, and return the resulting object and the server's warnings."""
         query = [("fieldManager", FIELD_MANAGER), ("force", "true" if force else "false")]
         if dry_run:
             query.append(("dryRun", "All"))
@@ -59,40 +60,45 @@ class ApiServer:
         return applied, answers.warnings_in(warnings)
 
     def _pods(self, live: Object, workload: Workload) -> tuple[list[Object], list[Object]]:
-        """List a workload's pods, and of these the ones of its present revision."""
+        """Return all of a workload's pods, and the pods of its current revision."""
         kind = KINDS.get(workload.kind)
         if kind is not None and not kind.runs_always:
             return [], []
-        selected = [("labelSelector", cluster_objects.selector_of(live))]
-        inside = f"namespaces/{workload.namespace}"
+        selector = [("labelSelector", cluster_objects.selector_of(live))]
+        namespace_path = f"namespaces/{workload.namespace}"
         if kind is not None and not kind.has_replica_sets:
             owned_pods = cluster_objects.owned_by(
-                self._list(f"/api/v1/{inside}/pods", selected), [live]
+                self._list(f"/api/v1/{namespace_path}/pods", selector), [live]
             )
             return owned_pods, [pod for pod in owned_pods if kind.is_new and kind.is_new(pod, live)]
-        listed = list(self._list(f"/apis/apps/v1/{inside}/replicasets", selected))
-        owned = cluster_objects.owned_by(listed, [live])
-        pods = cluster_objects.owned_by(self._list(f"/api/v1/{inside}/pods", selected), owned)
+        replica_sets = list(self._list(f"/apis/apps/v1/{namespace_path}/replicasets", selector))
+        owned = cluster_objects.owned_by(replica_sets, [live])
+        pods = cluster_objects.owned_by(
+            self._list(f"/api/v1/{namespace_path}/pods", selector), owned
+        )
         if kind is not None and kind.is_new is not None:
             return pods, [pod for pod in pods if kind.is_new(pod, live)]
-        present = cluster_objects.present_revision(live, owned)
-        return pods, cluster_objects.owned_by(pods, [present] if present else [])
+        current = cluster_objects.present_revision(live, owned)
+        return pods, cluster_objects.owned_by(pods, [current] if current else [])
 
     def _list(self, path: str, query: list[tuple[str, str]] | None = None) -> Iterator[Object]:
-        """List in pages. A list that became too old on the way begins again only next time."""
-        following = ""
+        """Yield the items of every page.
+
+        An expired continue token raises an error; the list is not restarted.
+        """
+        continue_token = ""
         while True:
             paged = [*(query or []), ("limit", str(PAGE))]
-            if following:
-                paged.append(("continue", following))
+            if continue_token:
+                paged.append(("continue", continue_token))
             page = self._ask("GET", path, query=paged, about=path)
             yield from page.get("items") or []
-            following = (page.get("metadata") or {}).get("continue") or ""
-            if not following:
+            continue_token = (page.get("metadata") or {}).get("continue") or ""
+            if not continue_token:
                 return
 
-    def _ask(self, method: str, path: str, *, about: str, **more: Any) -> Object:
-        return self._exchange(method, path, about=about, **more)[0]
+    def _ask(self, method: str, path: str, *, about: str, **options: Any) -> Object:
+        return self._exchange(method, path, about=about, **options)[0]
 
     def _exchange(
         self,
@@ -104,15 +110,17 @@ class ApiServer:
         body: Object | None = None,
         content_type: str = JSON,
     ) -> tuple[Object, str]:
-        """Ask, and return the answer with its ``Warning`` headers."""
+        """Send a request, and return the parsed body and its ``Warning`` headers."""
         try:
             response = self._send(method, path, query=query, body=body, content_type=content_type)
             raw = response.read()
         except HTTPError as error:
             raise answers.not_reached(self._host, error) from error
         except client.ApiException as error:
-            # The client's own wrapping of a failed TLS handshake.
-            raise ClusterRefused(f"The cluster at {self._host}: {error.reason}") from error
+            # The client wraps a failed TLS handshake in this exception.
+            raise ClusterRefused(
+                f"Could not connect to the cluster at {self._host}: {error.reason}"
+            ) from error
         self._note_time(response.getheader("date"))
         text = (raw or b"").decode("utf-8", "replace")
         if not 200 <= response.status < 300:  # noqa: PLR2004 -- the statuses of success
@@ -121,14 +129,15 @@ class ApiServer:
 
     def _read(self, text: str) -> Object:
         try:
-            answer = json.loads(text)
+            payload = json.loads(text)
         except ValueError as error:
             raise ClusterUnavailable(
-                f"{self._host} answered something that is not JSON; is that the API server?"
+                f"{self._host} returned a response that is not JSON. Check that it is the "
+                "Kubernetes API server."
             ) from error
-        if not isinstance(answer, dict):
-            raise ClusterUnavailable(f"{self._host} answered something that is no object.")
-        return answer
+        if not isinstance(payload, dict):
+            raise ClusterUnavailable(f"{self._host} returned JSON that is not an object.")
+        return payload
 
     def _send(
         self,
@@ -155,5 +164,5 @@ class ApiServer:
         return self._api.call_api(*request, _request_timeout=timeout)
 
     def _note_time(self, date: str | None) -> None:
-        """Keep the cluster's own time: ages of pods are judged by its clock, not by ours."""
+        """Store the server's time, so that pod ages are measured by the cluster's clock."""
         self._now = parsedate_to_datetime(date) if date else datetime.now(UTC)

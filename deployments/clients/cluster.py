@@ -1,11 +1,10 @@
-"""The port to a cluster: the few calls that a carry-out, an inventory and a verification need.
+"""The cluster client interface for deploying, listing and verifying workloads.
 
-Everything here is plain Python: no SDK types, no Django. ``deployments.clients.kubernetes``
-implements :class:`Cluster`; whoever calls it handles exactly two errors:
+This module is plain Python, without SDK or Django types. ``deployments.clients.kubernetes``
+implements :class:`Cluster`. Callers handle two errors:
 
-* :class:`ClusterUnavailable`: the cluster did not answer, or said that it cannot right now.
-  Trying again may help.
-* :class:`ClusterRefused`: a definite no. Trying the same again gives the same answer.
+* :class:`ClusterUnavailable`: a transient error. A retry may succeed.
+* :class:`ClusterRefused`: a permanent error. A retry gives the same result.
 """
 
 from collections.abc import Mapping
@@ -15,7 +14,7 @@ from enum import StrEnum
 from typing import Any, Protocol
 
 FIELD_MANAGER = "gatehouse"
-"""The name under which the portal owns fields in the cluster (server-side apply)."""
+"""Gatehouse's field manager name for server-side apply."""
 
 ANNOTATION_CHANGE_REQUEST = "gatehouse.dev/change-request"
 ANNOTATION_RELEASE = "gatehouse.dev/release"
@@ -23,17 +22,18 @@ ANNOTATION_DIGEST = "gatehouse.dev/digest"
 LABEL_MANAGED_BY = "app.kubernetes.io/managed-by"
 
 DEFAULT_PATIENCE = timedelta(seconds=60)
-"""How long a new pod may stay unable to start before its rollout counts as failed.
+"""How long a new pod may fail to start before its rollout counts as failed.
 
-Image registries hiccup and a first crash may be a dependency that is still starting, so one bad
-look is no failure. The cluster's own ``progressDeadlineSeconds`` fails a rollout regardless."""
+Registry outages and slow-starting dependencies cause temporary failures, so a single failed poll is
+tolerated. The cluster's own ``progressDeadlineSeconds`` fails a rollout regardless.
+"""
 
 AT_ONCE = timedelta(0)
-"""A rollout counts as done as soon as the cluster says so; see ``steady`` in :meth:`Cluster.rollout`."""
+"""A rollout is complete as soon as the cluster reports it; see ``steady`` in :meth:`Cluster.rollout`."""
 
 
 class ClusterError(Exception):
-    """What a cluster said instead of doing it: a ``sentence`` for people, a ``code``."""
+    """Base class for cluster errors, with a user-facing message and a ``code``."""
 
     code = "cluster_error"
 
@@ -43,21 +43,21 @@ class ClusterError(Exception):
 
 
 class ClusterUnavailable(ClusterError):
-    """The cluster did not answer, or answered that it cannot now. Trying again may help."""
+    """A transient error: the cluster did not respond, or is temporarily unavailable."""
 
     code = "cluster_unavailable"
 
 
 @dataclass(frozen=True)
 class FieldConflict:
-    """A field that another manager owns: who, and which (``.spec.replicas``)."""
+    """A field, such as ``.spec.replicas``, that another field manager owns."""
 
     manager: str
     field: str
 
 
 class ClusterRefused(ClusterError):
-    """A definite no: forbidden, invalid, in conflict. Trying the same again cannot help."""
+    """A permanent error, such as a forbidden, invalid or conflicting request."""
 
     code = "cluster_refused"
 
@@ -70,22 +70,23 @@ class ClusterRefused(ClusterError):
 
 
 class NotAllowed(ClusterRefused):
-    """401 or 403: we may not do this, or the API server does not know yet that we may.
+    """A 401 or 403 response.
 
-    One that has just started answers so until it has read its roles: kubernetes/kubernetes#121635, #101422.
+    An API server that has just started also responds this way until it has loaded its roles:
+    kubernetes/kubernetes#121635, #101422.
     """
 
     code = "not_allowed"
 
 
 class WorkloadMissing(ClusterRefused):
-    """The workload is not there (and no template was given to create it from)."""
+    """The workload does not exist, and no template was given to create it."""
 
     code = "workload_missing"
 
 
 class WorkloadKind(StrEnum):
-    """The kinds of workload that a target may bind."""
+    """The workload kinds that a target can bind."""
 
     DEPLOYMENT = "Deployment"
     STATEFUL_SET = "StatefulSet"
@@ -96,12 +97,12 @@ class WorkloadKind(StrEnum):
 
 
 OF_CONTAINERS = (WorkloadKind.DEPLOYMENT,)
-"""The kinds that every cluster has, whose pods run images of ours."""
+"""The container workload kinds that a connection test lists."""
 
 
 @dataclass(frozen=True, order=True)
 class Workload:
-    """What is deployed to: a kind, a namespace and a name."""
+    """Identifies a workload by namespace, name and kind."""
 
     namespace: str
     name: str
@@ -113,14 +114,14 @@ class Workload:
 
 @dataclass(frozen=True)
 class WorkloadState:
-    """What the cluster wants this workload to be, as read or as answered to an apply."""
+    """A workload's spec and status, from a read or an apply."""
 
     workload: Workload
     exists: bool
     images: Mapping[str, str] = field(default_factory=dict)
     """Image reference by container name, init containers included."""
     security: Mapping[str, Any] = field(default_factory=dict)
-    """The containers' security contexts, as far as they are ours."""
+    """The security contexts that Gatehouse owns, by container."""
     generation: int = 0
     observed_generation: int = 0
     replicas: int = 0
@@ -129,11 +130,11 @@ class WorkloadState:
     annotations: Mapping[str, str] = field(default_factory=dict)
     labels: Mapping[str, str] = field(default_factory=dict)
     warnings: tuple[str, ...] = ()
-    """What the cluster did not refuse, but warned of, when it was applied."""
+    """Warnings that the API server returned for the apply."""
 
 
 class RolloutPhase(StrEnum):
-    """How far a rollout is; ``failed`` is the cluster's definite word, never an error of ours."""
+    """The phase of a rollout. ``failed`` reflects the cluster's state, never a client error."""
 
     PROGRESSING = "progressing"
     DONE = "done"
@@ -142,7 +143,7 @@ class RolloutPhase(StrEnum):
 
 @dataclass(frozen=True)
 class PodProblem:
-    """Why one container of a new pod does not run, in the cluster's words."""
+    """The reason, as reported by the cluster, why a container of a new pod is not running."""
 
     pod: str
     container: str
@@ -164,7 +165,7 @@ class StuckPod:
 
 @dataclass(frozen=True)
 class RolloutStatus:
-    """One look at a rollout. ``reason`` is a sentence that may stand on a page as it is."""
+    """The result of polling a rollout once. ``reason`` is a user-facing message."""
 
     phase: RolloutPhase
     reason: str
@@ -193,32 +194,32 @@ class RolloutStatus:
 
 @dataclass(frozen=True)
 class RunningContainer:
-    """One container of a pod that has not ended, and the digest that the node says it runs."""
+    """A container of an active pod, and the digest that its node reports."""
 
     pod: str
     container: str
     image: str
     """The reference in the pod's spec."""
     image_id: str
-    """What the node reports, verbatim; empty until it has started."""
+    """The image ID exactly as the node reports it. Empty until the container has started."""
     digest: str | None
-    """``sha256:…`` out of ``image_id``; ``None`` when the node has not reported a digest."""
+    """The ``sha256:…`` part of ``image_id``, or ``None`` if the node has not reported a digest."""
     ready: bool
     new: bool
-    """Whether the pod is of the workload's present revision."""
+    """Whether the pod belongs to the workload's current revision."""
     terminating: bool
     started_at: datetime | None = None
     started_as_told: bool = False
-    """Whether the node started it after the pod was last told its image."""
+    """Whether the container started after its image was last set in the pod spec."""
 
     def runs(self, digest: str) -> bool | None:
-        """Return whether it runs the image of this digest; None while nobody can tell.
+        """Return whether the container runs the image with this digest, or None if that is unknown.
 
-        A node keeps an image once, by the digest of its configuration, and reports the first of all names
-        under which it was ever pulled: that of an index, of its manifest for one platform, or of a rebuild
-        with the same content (containerd: ``internal/cri/server/container_status.go``, ``repoDigests[0]``).
-        So another digest there is no other image if the container was started for a reference by the digest
-        that is asked for, which the node checked when it pulled it.
+        A node stores an image once, by its config digest, and reports the first name under which it
+        was pulled. That can be the digest of an index, of a platform manifest, or of a rebuild with
+        the same content (containerd: ``internal/cri/server/container_status.go``,
+        ``repoDigests[0]``). A different reported digest therefore still matches if the container
+        was started from a reference with the expected digest, which the node checks on pull.
         """
         if not self.image_id:
             return None
@@ -230,63 +231,65 @@ class RunningContainer:
 
     @property
     def runs_as(self) -> str | None:
-        """The digest of the image that it runs; None while nobody can tell."""
+        """The digest of the running image, or None if it is unknown."""
         specified = self.image.rpartition("@")[2] if "@" in self.image else ""
         if not specified or not self.image_id:
             return self.digest
-        is_as_told = self.runs(specified)
-        return self.digest if is_as_told is False else specified if is_as_told else None
+        matches_spec = self.runs(specified)
+        return self.digest if matches_spec is False else specified if matches_spec else None
 
 
 @dataclass(frozen=True)
 class RunningDigests:
-    """Every container of every pod of a workload that has not ended."""
+    """The containers of all active pods of a workload."""
 
     workload: Workload
     containers: tuple[RunningContainer, ...]
 
     @property
     def new(self) -> tuple[RunningContainer, ...]:
-        """The containers of pods of the present revision."""
+        """The containers of the current revision's pods."""
         return tuple(running for running in self.containers if running.new)
 
     @property
     def old(self) -> tuple[RunningContainer, ...]:
-        """The containers of earlier revisions' pods that still run."""
+        """The containers of pods that remain from earlier revisions."""
         return tuple(running for running in self.containers if not running.new)
 
     def digests_of(self, container: str) -> frozenset[str | None]:
-        """What this container runs as, over all pods; ``None`` stands for "not reported"."""
-        return frozenset(each.digest for each in self.containers if each.container == container)
+        """Return the container's digests across all pods. ``None`` means not reported."""
+        return frozenset(
+            running.digest for running in self.containers if running.container == container
+        )
 
 
 @dataclass(frozen=True)
 class ClusterCheck:
-    """That a cluster answers, and whether we may do there what a carry-out does."""
+    """The result of checking a cluster's connectivity and permissions."""
 
     version: str
     may_apply: bool | None
-    """``None`` when the cluster offers no SelfSubjectAccessReview to ask by."""
+    """``None`` if the cluster does not offer SelfSubjectAccessReview."""
     sentence: str
 
 
 class Cluster(Protocol):
-    """The calls. Every one is bounded in time and raises only ``ClusterError``s."""
+    """A cluster client. Every call has a timeout and raises only ``ClusterError``."""
 
     def check(self, namespace: str = "default") -> ClusterCheck:
-        """Ask the cluster for its version and whether we may apply workloads in ``namespace``."""
+        """Return the cluster's version and whether workloads can be applied in ``namespace``."""
 
     def require_namespace(self, namespace: str) -> None:
-        """Raise ClusterRefused if the cluster says that there is no such namespace."""
+        """Raise ClusterRefused if the namespace does not exist."""
 
     def create_namespace(self, namespace: str) -> None:
-        """Make it; ClusterRefused if we may not."""
+        """Create the namespace. Raise ClusterRefused if that is not allowed."""
 
     def require_sight(self, namespace: str) -> None:
-        """Raise ClusterRefused unless we may read what a rollout is judged by: pods, their owners, events."""
+        """Raise ClusterRefused unless pods, ReplicaSets and events can be listed."""
 
     def current(self, workload: Workload) -> WorkloadState:
-        """Read a workload; ``exists`` is false when it is not there."""
+        """Read a workload. ``exists`` is false if it was not found."""
 
     def apply(
         self,
@@ -300,25 +303,24 @@ class Cluster(Protocol):
         force: bool = False,
         restore: bool = False,
     ) -> WorkloadState:
-        """Make ``images`` (container → ``repository@sha256:…``) what the workload should run.
+        """Set the workload's images (container → ``repository@sha256:…``) with server-side apply.
 
-        Declarative and repeatable: the same call again changes nothing. Only the images, our
-        annotations and our labels become ours; all other fields stay with their managers. An absent
-        workload is created when ``template`` is given: the workload's ``spec``, of which anything
-        may be left out (``{}`` is one replica of the named containers).
+        Idempotent. Gatehouse takes ownership of only the images and its own annotations and labels.
 
-        ``security`` has the security contexts that shall be ours, by container; where it says none, what we
-        said before is given up.
-
-        ``force`` takes a field from another manager. Without it that is a ``ClusterRefused``
-        with ``conflicts``. ``restore`` puts back what was there before us, by tag if so it was.
-        ``dry_run`` asks the cluster to check everything and change nothing.
+        Args:
+            security: the security contexts to own, by container. Omitted ones are released.
+            template: a partial ``spec`` used to create a missing workload. ``{}`` creates one
+                replica.
+            dry_run: validate the change without persisting it.
+            force: take fields from other managers instead of raising ``ClusterRefused`` with
+                ``conflicts``.
+            restore: restore the previous images, which may be referenced by tag.
         """
 
     def pod_security(self, namespace: str) -> str | None:
-        """Return what the namespace asks of its pods, such as ``restricted:latest``; empty: nothing.
+        """Return the namespace's enforced Pod Security level, such as ``restricted:latest``.
 
-        None when there is no such namespace, or we may not read it.
+        Empty if none is enforced. None if the namespace is missing or unreadable.
         """
 
     def rollout(
@@ -328,17 +330,17 @@ class Cluster(Protocol):
         patience: timedelta = DEFAULT_PATIENCE,
         steady: timedelta = AT_ONCE,
     ) -> RolloutStatus:
-        """Look once at how the workload's present revision is doing.
+        """Return the rollout status of the workload's current revision.
 
-        It is done when its pods have stayed ready for ``steady``, and longer than they ran before they last
-        ended by themselves. Raise ``WorkloadMissing`` when it is gone.
+        The rollout is complete when its pods have stayed ready for ``steady``, and for longer than
+        they ran before their last crash. Raise ``WorkloadMissing`` if the workload does not exist.
         """
 
     def delete_pod(self, namespace: str, pod: StuckPod) -> None:
         """Delete exactly this pod, with its normal grace period. A pod that is already gone is no error."""
 
     def running_digests(self, workload: Workload) -> RunningDigests:
-        """Read what the workload's pods really run, old and new ones."""
+        """Return the digests that the workload's old and new pods are running."""
 
     def list_workloads(self, namespace: str) -> list[WorkloadState]:
-        """Read every workload of the known kinds in a namespace, by name."""
+        """Return the workloads of the supported kinds in a namespace, sorted by name."""

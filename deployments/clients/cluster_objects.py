@@ -1,4 +1,4 @@
-"""What the cluster's objects say: a workload's state, its pods, and what these really run."""
+"""Parse Kubernetes objects: workload state, pods, running digests and field ownership."""
 
 import re
 from collections.abc import Iterable, Mapping
@@ -16,7 +16,7 @@ from deployments.clients.places import PLACES, template_of
 
 Object = dict[str, Any]
 Owner = tuple[str, datetime | None]
-"""A field manager's name, and when it last wrote."""
+"""A field manager's name and the time of its last write."""
 
 _DIGEST = re.compile(r"@(sha256:[0-9a-f]{64})$")
 _HASH = "pod-template-hash"
@@ -24,16 +24,16 @@ _CONTAINERS = {"initContainers": "initContainerStatuses", "containers": "contain
 
 
 def state_of(workload: Workload, live: Object) -> WorkloadState:
-    """Read a workload's state off its object."""
+    """Parse a workload object into its state."""
     metadata, spec, status = live["metadata"], live["spec"], live.get("status") or {}
     pod = template_of(workload.kind, live)["spec"]
     return WorkloadState(
         workload=workload,
         exists=True,
         images={
-            each["name"]: each.get("image", "")
+            container["name"]: container.get("image", "")
             for kind in _CONTAINERS
-            for each in pod.get(kind) or []
+            for container in pod.get(kind) or []
         },
         generation=metadata.get("generation", 0),
         observed_generation=status.get("observedGeneration", 0),
@@ -46,39 +46,45 @@ def state_of(workload: Workload, live: Object) -> WorkloadState:
 
 
 def selector_of(live: Object) -> str:
-    """Write a workload's ``spec.selector`` as a label selector."""
+    """Format a workload's ``spec.selector`` as a label selector string."""
     selector = live["spec"]["selector"]
     terms = [f"{name}={value}" for name, value in (selector.get("matchLabels") or {}).items()]
-    for each in selector.get("matchExpressions") or []:
-        key, values = each["key"], ",".join(each.get("values") or [])
-        written = {
+    for expression in selector.get("matchExpressions") or []:
+        key, values = expression["key"], ",".join(expression.get("values") or [])
+        by_operator = {
             "In": f"{key} in ({values})",
             "NotIn": f"{key} notin ({values})",
             "Exists": key,
             "DoesNotExist": f"!{key}",
         }
-        terms.append(written[each["operator"]])
+        terms.append(by_operator[expression["operator"]])
     return ",".join(terms)
 
 
 def owned_by(objects: Iterable[Object], owners: Iterable[Object]) -> list[Object]:
-    """Pick the objects whose controller is one of ``owners``."""
+    """Return the objects whose controller is one of ``owners``."""
     uids = {owner["metadata"]["uid"] for owner in owners}
     return [
-        each
-        for each in objects
+        obj
+        for obj in objects
         if any(
             reference.get("controller") and reference["uid"] in uids
-            for reference in each["metadata"].get("ownerReferences") or []
+            for reference in obj["metadata"].get("ownerReferences") or []
         )
     ]
 
 
 def present_revision(live: Object, replica_sets: list[Object]) -> Object | None:
-    """Find the ReplicaSet of a Deployment's present template, as the controller itself does."""
-    wanted = _comparable(live["spec"]["template"])
-    same = [each for each in replica_sets if _comparable(each["spec"]["template"]) == wanted]
-    return min(same, key=lambda each: each["metadata"]["creationTimestamp"], default=None)
+    """Return the ReplicaSet for a Deployment's current template, using the controller's rule."""
+    template = _comparable(live["spec"]["template"])
+    matching = [
+        replica_set
+        for replica_set in replica_sets
+        if _comparable(replica_set["spec"]["template"]) == template
+    ]
+    return min(
+        matching, key=lambda replica_set: replica_set["metadata"]["creationTimestamp"], default=None
+    )
 
 
 def _comparable(template: Object) -> Object:
@@ -91,7 +97,7 @@ def _comparable(template: Object) -> Object:
 def running(
     workload: Workload, pods: Iterable[Object], new_pods: Iterable[Object]
 ) -> RunningDigests:
-    """Read what pods run; those that have ended run nothing."""
+    """Return the containers of all pods that have not terminated."""
     new = {pod["metadata"]["uid"] for pod in new_pods}
     containers = [
         container
@@ -103,43 +109,47 @@ def running(
 
 
 def containers_of(pod: Object) -> Iterable[RunningContainer]:
-    """Read every container of one pod, init containers first."""
+    """Return the containers of a pod, init containers first."""
     return _containers(pod, is_new=True)
 
 
 def _containers(pod: Object, *, is_new: bool) -> Iterable[RunningContainer]:
     status = pod.get("status") or {}
-    for kind, named in _CONTAINERS.items():
-        reported = {each["name"]: each for each in status.get(named) or []}
+    for kind, status_key in _CONTAINERS.items():
+        reported = {entry["name"]: entry for entry in status.get(status_key) or []}
         for container in pod["spec"].get(kind) or []:
-            seen = reported.get(container["name"]) or {}
-            image_id = seen.get("imageID") or ""
-            begun = moment(((seen.get("state") or {}).get("running") or {}).get("startedAt"))
-            specified = _image_set_at(pod, kind, container["name"])
+            container_status = reported.get(container["name"]) or {}
+            image_id = container_status.get("imageID") or ""
+            started_at = moment(
+                ((container_status.get("state") or {}).get("running") or {}).get("startedAt")
+            )
+            image_set_at = _image_set_at(pod, kind, container["name"])
             yield RunningContainer(
                 pod=pod["metadata"]["name"],
                 container=container["name"],
                 image=container.get("image", ""),
                 image_id=image_id,
                 digest=digest_of(image_id),
-                ready=bool(seen.get("ready")),
+                ready=bool(container_status.get("ready")),
                 new=is_new,
                 terminating="deletionTimestamp" in pod["metadata"],
-                started_at=begun,
-                started_as_told=begun is not None and specified is not None and begun >= specified,
+                started_at=started_at,
+                started_as_told=started_at is not None
+                and image_set_at is not None
+                and started_at >= image_set_at,
             )
 
 
 def _image_set_at(pod: Object, kind: str, container: str) -> datetime | None:
-    """Read when a container's image was last written into the pod: whoever wrote it owns the field since."""
+    """Return when the container's image was last set in the pod, according to ``managedFields``."""
     owners = owners_of(pod, "f:spec", f"f:{kind}", _named(container), "f:image")
     return max((at for _, at in owners if at is not None), default=None)
 
 
-def image_owners(of: str, workload: Object, kind: str, container: str) -> list[Owner]:
-    """Read who set the image of a container in a workload's template."""
-    way = [f"f:{step}" for step in PLACES[WorkloadKind(of)].template]
-    return owners_of(workload, *way, "f:spec", f"f:{kind}", _named(container), "f:image")
+def image_owners(workload_kind: str, workload: Object, kind: str, container: str) -> list[Owner]:
+    """Return the field managers that own a container's image in a workload's template."""
+    path = [f"f:{step}" for step in PLACES[WorkloadKind(workload_kind)].template]
+    return owners_of(workload, *path, "f:spec", f"f:{kind}", _named(container), "f:image")
 
 
 def _named(container: str) -> str:
@@ -147,7 +157,7 @@ def _named(container: str) -> str:
 
 
 def owners_of(live: Object, *steps: str) -> list[Owner]:
-    """Read which managers own a field, and when each of them last wrote."""
+    """Return the field managers that own a field, each with the time of its last write."""
     return [
         (str(entry.get("manager") or ""), moment(entry.get("time")))
         for entry in live["metadata"].get("managedFields") or []
@@ -156,13 +166,13 @@ def owners_of(live: Object, *steps: str) -> list[Owner]:
 
 
 def is_leaf(live: Object, *steps: str) -> bool:
-    """Return whether managers own something as one value, and not what is in it."""
-    beneath = (*steps, "f:")
-    return bool(owners_of(live, *beneath))
+    """Return whether the field is owned as one atomic value."""
+    child_path = (*steps, "f:")
+    return bool(owners_of(live, *child_path))
 
 
 def _owns(fields: Object, steps: tuple[str, ...]) -> bool:
-    """Look for a field, or for one value that it is a part of."""
+    """Return whether the field set contains the field, or an atomic value that includes it."""
     for step in steps:
         if step not in fields:
             return False
@@ -173,26 +183,27 @@ def _owns(fields: Object, steps: tuple[str, ...]) -> bool:
 
 
 def digest_of(image_id: str) -> str | None:
-    """Read ``repository@sha256:…``. A bare ``sha256:…`` is a node's own id of the image's
-    configuration, which is no digest that a registry knows.
-    """  # noqa: D205 -- one sentence is too long for one line
-    found = _DIGEST.search(image_id)
-    return found[1] if found else None
+    """Extract the digest from ``repository@sha256:…``.
+
+    A bare ``sha256:…`` is the node's ID of the image config, not a registry digest.
+    """
+    match = _DIGEST.search(image_id)
+    return match[1] if match else None
 
 
 def enforced_on_pods(namespace: Object) -> str:
-    """Read what a namespace's labels ask of pods, as Pod Security admission spells it."""
+    """Return the Pod Security level that a namespace's labels enforce, as ``level:version``."""
     labels = namespace["metadata"].get("labels") or {}
     level = labels.get("pod-security.kubernetes.io/enforce")
     version = labels.get("pod-security.kubernetes.io/enforce-version", "latest")
     return f"{level}:{version}" if level else ""
 
 
-def moment(written: Any) -> datetime | None:
-    return datetime.fromisoformat(written) if written else None
+def moment(value: Any) -> datetime | None:
+    return datetime.fromisoformat(value) if value else None
 
 
 def condition(live: Mapping[str, Any], kind: str) -> Object:
-    """Find a condition of an object; empty if it has none of this kind."""
+    """Return the object's condition of this type, or an empty dict."""
     conditions = (live.get("status") or {}).get("conditions") or []
-    return next((each for each in conditions if each["type"] == kind), {})
+    return next((condition for condition in conditions if condition["type"] == kind), {})

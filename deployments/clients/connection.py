@@ -1,4 +1,4 @@
-"""How a Kubernetes cluster is reached: address, credentials, trust. Secrets never show in a repr."""
+"""Connection settings for a Kubernetes cluster: URL, credentials and CA. Secrets are omitted from reprs."""
 
 import ipaddress
 from dataclasses import dataclass, field
@@ -13,35 +13,35 @@ from deployments.clients.cluster import ClusterRefused
 
 CONNECT_SECONDS = 3.0
 READ_SECONDS = 10.0
-"""No call waits longer for an answer; the client itself would wait for ever."""
+"""The read timeout. The official client has none by default."""
 CONNECTIONS = 8
-"""Kept open per process and cluster."""
+"""The connection pool size per process and cluster."""
 
 
 @dataclass(frozen=True)
 class ClusterConnection:
-    """Where a cluster is and who we are there.
+    """A cluster's URL and credentials.
 
-    With neither ``server`` nor ``kubeconfig`` the pod's own service account is used.
+    Without ``server`` and ``kubeconfig``, the pod's own service account is used.
     """
 
     server: str = ""
     kubeconfig: Path | None = None
     context: str = ""
-    """Which context of the kubeconfig; empty: its current one."""
+    """The kubeconfig context. If empty, its current context is used."""
     token: str = field(default="", repr=False)
     token_file: Path | None = None
-    """Read again when it changes, so that a rotated token needs no restart."""
+    """Reloaded when it changes, so that token rotation needs no restart."""
     ca_file: Path | None = None
-    """Who signs the server's certificate; empty: the system's authorities."""
+    """The CA bundle for the server's certificate. Defaults to the system's."""
     read_seconds: float = READ_SECONDS
 
     @classmethod
     def of(cls, server: str, credentials: Path | None) -> "ClusterConnection":
-        """Read what an operator mounts: a kubeconfig, a bearer token, or nothing.
+        """Build a connection from a mounted kubeconfig, a bearer token file, or neither.
 
-        A ``ca.crt`` beside a token is who signs the server's certificate. Raise ClusterRefused
-        for a file that cannot be read.
+        A ``ca.crt`` next to a token file is used as the CA bundle. Raise ClusterRefused if the file
+        cannot be read.
         """
         if credentials is None:
             return cls(server=server)
@@ -61,7 +61,7 @@ class ClusterConnection:
         )
 
     def changed_at(self) -> int:
-        """Say when the kubeconfig was last written, in nanoseconds; 0 without one."""
+        """Return the kubeconfig's modification time in nanoseconds, or 0 if there is none."""
         try:
             return self.kubeconfig.stat().st_mtime_ns if self.kubeconfig else 0
         except OSError:
@@ -69,10 +69,7 @@ class ClusterConnection:
 
 
 def open_client(connection: ClusterConnection) -> client.ApiClient:
-    """Open the one client that a process keeps for a cluster.
-
-    Raise ClusterRefused when the credentials cannot be used.
-    """
+    """Create an API client. Raise ClusterRefused if the credentials are unusable."""
     configuration: Any = client.Configuration()
     try:
         _load(connection, configuration)
@@ -82,13 +79,13 @@ def open_client(connection: ClusterConnection) -> client.ApiClient:
         configuration.host = connection.server.rstrip("/")
     if connection.ca_file is not None:
         configuration.ssl_ca_cert = str(connection.ca_file)
-    # The client's retries would multiply every timeout; whoever calls decides about retries.
+    # The client's retries would multiply every timeout. Callers decide whether to retry.
     configuration.retries = 0
     configuration.connection_pool_maxsize = CONNECTIONS
     if not configuration.verify_ssl:
         raise ClusterRefused(
-            "The kubeconfig says insecure-skip-tls-verify. A certificate that nobody checks "
-            "protects nothing: put the cluster's certificate authority there instead."
+            "The kubeconfig sets insecure-skip-tls-verify, which is not allowed. Add the "
+            "cluster's certificate authority to the kubeconfig instead."
         )
     _refuse_plain_http(configuration)
     return client.ApiClient(configuration)
@@ -116,7 +113,7 @@ def _use_token(configuration: Any, token: str) -> None:
 
 
 class _TokenFile:
-    """A token that is read again when its file has changed."""
+    """A bearer token that is reloaded when its file changes."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -134,14 +131,13 @@ class _TokenFile:
 
 
 def _refuse_plain_http(configuration: Any) -> None:
-    """Refuse to send a token in the clear to another machine."""
-    address = urlsplit(configuration.host)
-    if address.scheme == "https" or not configuration.api_key:
+    """Reject sending a token unencrypted to another host."""
+    url = urlsplit(configuration.host)
+    if url.scheme == "https" or not configuration.api_key:
         return
-    if not _is_loopback(address.hostname or ""):
+    if not _is_loopback(url.hostname or ""):
         raise ClusterRefused(
-            f"{configuration.host} is plain HTTP on another machine; a token would be readable "
-            "on the way. Use an https:// address."
+            f"{configuration.host} uses plain HTTP, which would expose the token. Use an https:// URL."
         )
 
 

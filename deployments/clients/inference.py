@@ -1,6 +1,6 @@
-"""InferenceServices as KServe 0.20 has them: what is sent, and what they say of themselves.
+"""Build and parse KServe 0.20 InferenceService objects.
 
-Facts from github.com/kserve/kserve at v0.20.0, and at aaac4e294dae for what follows it.
+Based on github.com/kserve/kserve at v0.20.0, and at aaac4e294dae for later versions.
 """
 
 from collections.abc import Mapping
@@ -20,23 +20,23 @@ Object = dict[str, Any]
 MODE = "serving.kserve.io/deploymentMode"
 STOP = "serving.kserve.io/stop"
 SOURCE = "internal.serving.kserve.io/storage-initializer-sourceuri"
-"""What KServe writes on a pod: the address that its storage initializer loads."""
+"""The pod annotation in which KServe stores the URI that the storage initializer loads."""
 OF_SERVICE = "serving.kserve.io/inferenceservice"
 OF_REVISION = "serving.knative.dev/revision"
 _SECOND_PROTOCOL = frozenset({"mlflow", "tensorrt"})
-"""Formats of which every runtime in KServe's config/runtimes speaks the second protocol only.
+"""Formats whose runtimes in KServe's config/runtimes support only protocol v2.
 
-A model that names no protocol counts as one of the first (``ModelSpec.GetProtocol``), and finds none of them.
+A model without a protocol defaults to v1 (``ModelSpec.GetProtocol``) and would match none of them.
 """
 MOST_PODS = 10_000
 _FORMER_MODES = {"RawDeployment": ServingMode.STANDARD, "Serverless": ServingMode.KNATIVE}
 
 
-# What is sent
+# Building manifests
 
 
 def to_apply(workload: Workload, serving: Serving) -> Object:
-    """Write the body of an apply. It is always whole: what is left out is given up."""
+    """Build the complete manifest. Server-side apply releases every field that is omitted."""
     annotations = {MODE: str(serving.mode)}
     if serving.stopped:
         annotations[STOP] = "true"
@@ -61,53 +61,56 @@ def _spec(serving: Serving) -> Object:
         return {
             "predictor": {**_predictor(challenger), "canaryTrafficPercent": serving.percent},
         }
-    stable, beside = _with_all_their_pods(serving.predictor, challenger)
-    canary = _predictor(beside)
-    # The definition asks for a container's name here; KServe's own clients send an empty one.
+    stable, sized_challenger = _with_all_their_pods(serving.predictor, challenger)
+    canary = _predictor(sized_challenger)
+    # The CRD requires a container name here. KServe's own clients send an empty one.
     canary["model"]["name"] = ""
     entry = {"trafficPercent": serving.percent, "predictor": canary}
     return {"predictor": _predictor(stable), "canary": [entry]}
 
 
 def _with_all_their_pods(stable: Predictor, challenger: Predictor) -> tuple[Predictor, Predictor]:
-    """Let both have as many pods as if they were alone, so that nobody has too few when the other goes.
+    """Size both predictors for the full load, so that either can take over alone.
 
-    KServe takes a canary's pods away from the predictor (``reconcileRawDeployment``), allows a canary no more
-    than that one has (``validateCanarySpecs``), and gives one without a number none at 0 %
-    (``canaryReplicaCount``). So the predictor is asked for the sum, up to what its owner allows.
+    KServe subtracts a canary's replicas from the predictor (``reconcileRawDeployment``), limits a
+    canary to the predictor's count (``validateCanarySpecs``), and gives a canary without a count no
+    pods at 0% (``canaryReplicaCount``). The predictor therefore requests the sum, up to its
+    maximum.
     """
-    theirs = _pods(stable)
-    wanted = min(_pods(challenger), max(stable.most - theirs, 1) if stable.most else MOST_PODS)
-    both = min(theirs + wanted, stable.most or MOST_PODS)
-    return replace(stable, replicas=both), replace(challenger, replicas=wanted)
+    stable_pods = _pods(stable)
+    challenger_pods = min(
+        _pods(challenger), max(stable.most - stable_pods, 1) if stable.most else MOST_PODS
+    )
+    total_pods = min(stable_pods + challenger_pods, stable.most or MOST_PODS)
+    return replace(stable, replicas=total_pods), replace(challenger, replicas=challenger_pods)
 
 
 def _pods(predictor: Predictor) -> int:
     return max(1 if predictor.replicas is None else predictor.replicas, 1)
 
 
-def _predictor(wanted: Predictor) -> Object:
+def _predictor(predictor: Predictor) -> Object:
     model: Object = {
-        "modelFormat": {"name": wanted.model_format},
-        "storageUri": wanted.storage_uri,
+        "modelFormat": {"name": predictor.model_format},
+        "storageUri": predictor.storage_uri,
     }
-    if wanted.runtime:
-        model["runtime"] = wanted.runtime
-    elif wanted.model_format in _SECOND_PROTOCOL:
+    if predictor.runtime:
+        model["runtime"] = predictor.runtime
+    elif predictor.model_format in _SECOND_PROTOCOL:
         model["protocolVersion"] = "v2"
-    body: Object = {"annotations": dict(wanted.annotations), "model": model}
-    if wanted.name:
-        body["name"] = wanted.name
-    if wanted.replicas is not None:
-        body["minReplicas"] = wanted.replicas
+    body: Object = {"annotations": dict(predictor.annotations), "model": model}
+    if predictor.name:
+        body["name"] = predictor.name
+    if predictor.replicas is not None:
+        body["minReplicas"] = predictor.replicas
     return body
 
 
-# What is read
+# Parsing objects
 
 
 def state_of(workload: Workload, live: Object) -> ServingState:
-    """Read what the service is wanted to be."""
+    """Parse the service's desired state."""
     metadata, spec = live["metadata"], live.get("spec") or {}
     annotations = metadata.get("annotations") or {}
     body = spec.get("predictor") or {}
@@ -124,17 +127,21 @@ def state_of(workload: Workload, live: Object) -> ServingState:
 
 
 def _alone(stable: Predictor, canaries: list[Object], live: Object) -> Predictor:
-    """Return the predictor with the pods that it has without canaries, and how many it may be given."""
-    most = (live["spec"]["predictor"]).get("maxReplicas") or 0
+    """Return the predictor with its replica count excluding canaries, and its maximum."""
+    maximum = (live["spec"]["predictor"]).get("maxReplicas") or 0
     if stable.replicas is None:
-        return replace(stable, most=most)
-    beside = sum((each.get("predictor") or {}).get("minReplicas") or 0 for each in canaries)
-    alone = max(stable.replicas - beside, 1) if canaries else stable.replicas
-    return replace(stable, replicas=alone, most=alone if _others_scale(live) else most)
+        return replace(stable, most=maximum)
+    canary_replicas = sum(
+        (canary.get("predictor") or {}).get("minReplicas") or 0 for canary in canaries
+    )
+    own_replicas = max(stable.replicas - canary_replicas, 1) if canaries else stable.replicas
+    return replace(
+        stable, replicas=own_replicas, most=own_replicas if _others_scale(live) else maximum
+    )
 
 
 def _others_scale(live: Object) -> bool:
-    """Tell whether another manager has set the number of replicas: it is not ours to change."""
+    """Return whether another field manager owns the replica count."""
     for entry in live["metadata"].get("managedFields") or []:
         fields = (entry.get("fieldsV1") or {}).get("f:spec") or {}
         if entry.get("manager") != FIELD_MANAGER and "f:minReplicas" in fields.get(
@@ -145,16 +152,15 @@ def _others_scale(live: Object) -> bool:
 
 
 def mode_of(live: Object) -> ServingMode:
-    """Read the mode, by either of its names; the cluster's default is in the status."""
-    said = (live["metadata"].get("annotations") or {}).get(MODE)
-    said = said or (live.get("status") or {}).get("deploymentMode")
-    if said in _FORMER_MODES:
-        return _FORMER_MODES[said]
-    return ServingMode(said) if said in list(ServingMode) else ServingMode.STANDARD
+    """Return the deployment mode, by its current or legacy name. The cluster's default is in the status."""
+    mode = (live["metadata"].get("annotations") or {}).get(MODE)
+    mode = mode or (live.get("status") or {}).get("deploymentMode")
+    if mode in _FORMER_MODES:
+        return _FORMER_MODES[mode]
+    return ServingMode(mode) if mode in list(ServingMode) else ServingMode.STANDARD
 
 
 def predictor_of(body: Object) -> Predictor:
-    """Read one predictor."""
     model = body.get("model") or {}
     return Predictor(
         storage_uri=model.get("storageUri") or "",
@@ -173,71 +179,74 @@ def child_name(service: str, predictor: Predictor) -> str:
 
 
 def latest_revision(live: Object) -> str:
-    """Return the name of the Knative revision of the present predictor; empty if there is none."""
+    """Return the current predictor's Knative revision, or an empty string."""
     return str(component_of(live).get("latestCreatedRevision") or "")
 
 
 def component_of(live: Object) -> Object:
-    """Return what the status says of the predictor."""
+    """Return the predictor's component status."""
     components = (live.get("status") or {}).get("components") or {}
-    found: Object = components.get("predictor") or {}
-    return found
+    status: Object = components.get("predictor") or {}
+    return status
 
 
 def elsewhere(live: Object) -> tuple[str, ...]:
-    """Tell who else gets requests: canaries beside the predictor, other revisions."""
+    """Describe the canaries and other revisions that receive traffic."""
     canaries = [
-        f"{each.get('trafficPercent', 0)} % are meant for the canary "
-        f"{(each.get('predictor') or {}).get('name', '')}"
-        for each in (live.get("spec") or {}).get("canary") or []
+        (
+            f"{canary.get('trafficPercent', 0)}% of traffic is assigned to canary "
+            f"{(canary.get('predictor') or {}).get('name', '')}"
+        )
+        for canary in (live.get("spec") or {}).get("canary") or []
     ]
     latest = latest_revision(live)
     revisions = [
-        f"{each.get('percent', 0)} % go to the revision {each.get('revisionName', '')}"
-        for each in component_of(live).get("traffic") or []
-        if each.get("percent") and each.get("revisionName") != latest
+        f"{target.get('percent', 0)}% of traffic goes to revision {target.get('revisionName', '')}"
+        for target in component_of(live).get("traffic") or []
+        if target.get("percent") and target.get("revisionName") != latest
     ]
     return (*canaries, *revisions)
 
 
 def part_of_revision(live: Object) -> int | None:
-    """Return the latest revision's part of the traffic, as Knative says; none while it does not."""
+    """Return the latest revision's traffic percentage, or None until Knative reports it."""
     latest = latest_revision(live)
     shares = component_of(live).get("traffic") or []
     return next(
-        (each.get("percent", 0) for each in shares if each.get("revisionName") == latest), None
+        (share.get("percent", 0) for share in shares if share.get("revisionName") == latest), None
     )
 
 
 def part_of_service(route: Object, name: str) -> int | None:
-    """Return which part of the requests an HTTPRoute sends to a Service; none while no gateway follows it.
+    """Return the traffic percentage that an HTTPRoute sends to a Service, or None until it is accepted.
 
-    ``canaryStatuses`` only repeat what was asked for. KServe 0.20.0 makes canaries and sends them nothing;
-    what follows it writes weights into the route (``applyCanaryWeights`` in httproute_reconciler.go).
+    ``canaryStatuses`` only repeats the spec. KServe 0.20.0 creates canaries but sends them no
+    traffic. Later versions write weights into the route (``applyCanaryWeights`` in
+    httproute_reconciler.go).
     """
     if not _is_in_force(route):
         return None
-    parts = []
+    percentages = []
     for rule in (route.get("spec") or {}).get("rules") or []:
         backends = rule.get("backendRefs") or []
-        weights = {each.get("name"): each.get("weight", 1) for each in backends}
-        if whole := sum(weights.values()):
-            parts.append(round(weights.get(name, 0) * 100 / whole))
-    return min(parts, default=0)
+        weights = {backend.get("name"): backend.get("weight", 1) for backend in backends}
+        if total_weight := sum(weights.values()):
+            percentages.append(round(weights.get(name, 0) * 100 / total_weight))
+    return min(percentages, default=0)
 
 
 def _is_in_force(route: Object) -> bool:
-    """Tell whether a gateway has taken the present state of a route."""
+    """Return whether a gateway has accepted the route's current generation."""
     parents = (route.get("status") or {}).get("parents") or []
-    conditions = [each for parent in parents for each in parent.get("conditions") or []]
+    conditions = [condition for parent in parents for condition in parent.get("conditions") or []]
     generation = route["metadata"].get("generation", 0)
     return bool(conditions) and all(
-        each.get("status") == "True" and each.get("observedGeneration", 0) >= generation
-        for each in conditions
+        condition.get("status") == "True" and condition.get("observedGeneration", 0) >= generation
+        for condition in conditions
     )
 
 
 def annotations_of(body: Mapping[str, Any]) -> Mapping[str, str]:
     """Return an object's annotations."""
-    found: Mapping[str, str] = body["metadata"].get("annotations") or {}
-    return found
+    annotations: Mapping[str, str] = body["metadata"].get("annotations") or {}
+    return annotations

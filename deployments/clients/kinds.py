@@ -1,8 +1,8 @@
-"""What differs between workloads whose pods run images: how they roll out, and which pods are new.
+"""Rollout status and current-revision detection for each kind of container workload.
 
-The rollouts are judged as ``kubectl rollout status`` does (k8s.io/kubectl/pkg/polymorphichelpers/
-rollout_status.go), and those of Argo Rollouts by the health that its own controller writes
-(argo-rollouts/utils/rollout/rolloututil.go).
+The rules follow ``kubectl rollout status``
+(k8s.io/kubectl/pkg/polymorphichelpers/rollout_status.go). Argo Rollouts use the phase that their
+controller writes (argo-rollouts/utils/rollout/rolloututil.go).
 """
 
 from collections.abc import Callable, Mapping
@@ -23,13 +23,13 @@ ROLLOUT_HASH: Final = "rollouts-pod-template-hash"
 
 @dataclass(frozen=True)
 class KindOfPods:
-    """One kind.
+    """The rollout behavior of a workload kind.
 
     Attributes:
-        status: judges a rollout by the workload alone.
-        is_new: whether a pod is of the workload's present revision; None where ReplicaSets tell.
-        has_replica_sets: whether there are ReplicaSets between it and its pods.
-        runs_always: whether there are pods all the time.
+        status: computes the rollout status from the workload object alone.
+        is_new: whether a pod belongs to the current revision. None if ReplicaSets determine it.
+        has_replica_sets: whether the workload owns its pods through ReplicaSets.
+        runs_always: whether the workload has pods at all times.
     """
 
     status: Callable[[Object], RolloutStatus]
@@ -49,19 +49,19 @@ def _numbers(live: Object, **counts: Any) -> RolloutStatus:
     )
 
 
-def _judged(seen: RolloutStatus, waits_for: str) -> RolloutStatus:
-    if seen.observed_generation < seen.generation:
-        return replace(seen, reason="The cluster has not begun with the new version yet.")
-    if waits_for:
-        return replace(seen, reason=waits_for)
-    reason = f"{seen.available} of {seen.desired} pods run the new version."
-    return replace(seen, phase=RolloutPhase.DONE, reason=reason)
+def _judged(rollout: RolloutStatus, pending_reason: str) -> RolloutStatus:
+    if rollout.observed_generation < rollout.generation:
+        return replace(rollout, reason="Waiting for the cluster to observe the new version.")
+    if pending_reason:
+        return replace(rollout, reason=pending_reason)
+    reason = f"{rollout.available} of {rollout.desired} pods run the new version."
+    return replace(rollout, phase=RolloutPhase.DONE, reason=reason)
 
 
 def stateful_set(live: Object) -> RolloutStatus:
-    """Pods are replaced one after the other, the last one first."""
+    """Return a StatefulSet's rollout status. Pods are replaced one at a time, in reverse order."""
     spec, status = live["spec"], live.get("status") or {}
-    seen = _numbers(
+    rollout = _numbers(
         live,
         desired=spec.get("replicas", 1),
         updated=status.get("updatedReplicas", 0),
@@ -72,23 +72,25 @@ def stateful_set(live: Object) -> RolloutStatus:
     strategy = spec.get("updateStrategy") or {}
     partition = (strategy.get("rollingUpdate") or {}).get("partition") or 0
     # Once a template is restored, both revisions are equal again although pods of the failed one remain.
-    is_outdated = seen.updated < seen.desired
+    is_outdated = rollout.updated < rollout.desired
     is_on_delete = strategy.get("type") == "OnDelete"
     is_updating = status.get("updateRevision") != status.get("currentRevision")
     if is_outdated and is_on_delete:
-        waits_for = "Its update strategy is OnDelete: somebody has to delete its pods."
+        pending_reason = "The update strategy is OnDelete. Delete the old pods to continue."
     elif is_outdated and partition:
-        waits_for = f"Its partition keeps {partition} pods at the version before."
-    elif seen.ready < seen.desired:
-        waits_for = f"{seen.ready} of {seen.desired} pods are ready."
+        pending_reason = (
+            f"The rolling update partition keeps {partition} pods on the previous version."
+        )
+    elif rollout.ready < rollout.desired:
+        pending_reason = f"{rollout.ready} of {rollout.desired} pods are ready."
     elif is_outdated or (is_updating and not is_on_delete):
-        waits_for = f"{seen.updated} of {seen.desired} pods are replaced."
+        pending_reason = f"{rollout.updated} of {rollout.desired} pods are updated."
     else:
-        waits_for = ""
-    return _judged(seen, waits_for)
+        pending_reason = ""
+    return _judged(rollout, pending_reason)
 
 
-def with_stuck_pods(seen: RolloutStatus, live: Object, pods: list[Object]) -> RolloutStatus:
+def with_stuck_pods(rollout: RolloutStatus, live: Object, pods: list[Object]) -> RolloutStatus:
     """Add the outdated pods that block a StatefulSet's rolling update because they are not ready.
 
     The controller waits for them to become ready before it replaces any pod:
@@ -96,8 +98,8 @@ def with_stuck_pods(seen: RolloutStatus, live: Object, pods: list[Object]) -> Ro
     """
     spec = live["spec"]
     strategy = spec.get("updateStrategy") or {}
-    if seen.observed_generation < seen.generation or strategy.get("type") == "OnDelete":
-        return seen
+    if rollout.observed_generation < rollout.generation or strategy.get("type") == "OnDelete":
+        return rollout
     partition = (strategy.get("rollingUpdate") or {}).get("partition") or 0
     first_updated = ((spec.get("ordinals") or {}).get("start") or 0) + partition
     stuck = tuple(
@@ -109,19 +111,19 @@ def with_stuck_pods(seen: RolloutStatus, live: Object, pods: list[Object]) -> Ro
         and int(pod["metadata"]["name"].rpartition("-")[2]) >= first_updated
     )
     if not stuck:
-        return seen
+        return rollout
     names = " ".join(pod.name for pod in stuck)
     reason = (
-        f"{seen.reason} Kubernetes does not replace an outdated pod that is not ready. To replace "
+        f"{rollout.reason} Kubernetes does not replace an outdated pod that is not ready. To replace "
         f"it, run `kubectl delete pod {names} --namespace {live['metadata']['namespace']}`."
     )
-    return replace(seen, reason=reason, stuck_pods=stuck)
+    return replace(rollout, reason=reason, stuck_pods=stuck)
 
 
 def daemon_set(live: Object) -> RolloutStatus:
-    """One pod on every node that it wants."""
+    """Return a DaemonSet's rollout status."""
     status = live.get("status") or {}
-    seen = _numbers(
+    rollout = _numbers(
         live,
         desired=status.get("desiredNumberScheduled", 0),
         updated=status.get("updatedNumberScheduled", 0),
@@ -129,29 +131,29 @@ def daemon_set(live: Object) -> RolloutStatus:
         available=status.get("numberAvailable", 0),
         total=status.get("currentNumberScheduled", 0),
     )
-    if seen.updated < seen.desired:
-        waits_for = f"{seen.updated} of {seen.desired} pods are replaced."
-    elif seen.available < seen.desired:
-        waits_for = f"{seen.available} of {seen.desired} new pods are available."
+    if rollout.updated < rollout.desired:
+        pending_reason = f"{rollout.updated} of {rollout.desired} pods are updated."
+    elif rollout.available < rollout.desired:
+        pending_reason = f"{rollout.available} of {rollout.desired} new pods are available."
     else:
-        waits_for = ""
-    return _judged(seen, waits_for)
+        pending_reason = ""
+    return _judged(rollout, pending_reason)
 
 
 def cron_job(live: Object) -> RolloutStatus:
-    """Nothing rolls out: its next run takes the new image."""
-    seen = _numbers(live)
-    reason = "Its next run takes the new image."
-    return replace(seen, phase=RolloutPhase.DONE, reason=reason)
+    """Return a completed status, because a CronJob has no rollout."""
+    rollout = _numbers(live)
+    reason = "The next run will use the new image."
+    return replace(rollout, phase=RolloutPhase.DONE, reason=reason)
 
 
 _ARGO: Final = {"Healthy": RolloutPhase.DONE, "Degraded": RolloutPhase.FAILED}
 
 
 def argo_rollout(live: Object) -> RolloutStatus:
-    """Argo's controller says how it is; a pause waits for whoever promotes it there."""
+    """Return the status that Argo's controller reports. A paused Rollout waits to be promoted in Argo."""
     spec, status = live["spec"], live.get("status") or {}
-    seen = _numbers(
+    rollout = _numbers(
         live,
         desired=spec.get("replicas", 1),
         updated=status.get("updatedReplicas", 0),
@@ -159,15 +161,19 @@ def argo_rollout(live: Object) -> RolloutStatus:
         available=status.get("availableReplicas", 0),
         total=status.get("replicas", 0),
     )
-    if seen.observed_generation < seen.generation:
-        return _judged(seen, "")
+    if rollout.observed_generation < rollout.generation:
+        return _judged(rollout, "")
     phase = str(status.get("phase") or "")
-    said = str(status.get("message") or "").strip().rstrip(".")
-    is_all = phase != "Healthy" or status.get("stableRS") == status.get("currentPodHash")
-    reason = f"Argo Rollouts says: {phase or 'nothing yet'}{f' ({said})' if said else ''}."
+    message = str(status.get("message") or "").strip().rstrip(".")
+    is_settled = phase != "Healthy" or status.get("stableRS") == status.get("currentPodHash")
+    reason = (
+        f"Argo Rollouts status: {phase or 'not reported yet'}{f' ({message})' if message else ''}."
+    )
     return replace(
-        seen,
-        phase=_ARGO.get(phase, RolloutPhase.PROGRESSING) if is_all else RolloutPhase.PROGRESSING,
+        rollout,
+        phase=_ARGO.get(phase, RolloutPhase.PROGRESSING)
+        if is_settled
+        else RolloutPhase.PROGRESSING,
         reason=reason,
     )
 

@@ -1,4 +1,4 @@
-"""The port's calls about models: KServe's InferenceServices and what is beneath them."""
+"""Client operations for KServe InferenceServices and their child resources."""
 
 from collections.abc import Iterator
 from datetime import timedelta
@@ -21,7 +21,7 @@ Object = dict[str, Any]
 
 
 class ModelCalls(ApiServer):
-    """The half of the port (:class:`deployments.clients.serving.ServingCluster`) that is about models."""
+    """Implements the model operations of :class:`deployments.clients.serving.ServingCluster`."""
 
     def serving(self, workload: Workload) -> ServingState:
         try:
@@ -39,19 +39,19 @@ class ModelCalls(ApiServer):
     def serving_rollout(
         self,
         workload: Workload,
-        wanted: Predictor,
+        predictor: Predictor,
         *,
         beside: bool = False,
         patience: timedelta = DEFAULT_PATIENCE,
     ) -> RolloutStatus:
         live = self._live(workload)
-        child = self._child(live, workload, wanted)
+        child = self._child(live, workload, predictor)
         problems = rollouts.problems_of(self._pods(child, workload)[1]) if child else ()
         at = self._now
-        is_made = child is not None and loading.carries(child, wanted)
-        refusals = () if is_made else self._refusals(live, workload)
+        is_updated = child is not None and loading.carries(child, predictor)
+        controller_errors = () if is_updated else self._refusals(live, workload)
         return loading.judge(
-            loading.Look(live, child, wanted, beside, problems, at, patience, refusals)
+            loading.Look(live, child, predictor, beside, problems, at, patience, controller_errors)
         )
 
     def splits_traffic(self, workload: Workload) -> bool:
@@ -75,9 +75,9 @@ class ModelCalls(ApiServer):
         return Served(workload, tuple(pods), inference.elsewhere(live))
 
     def _route(self, workload: Workload) -> Object | None:
-        """Read the HTTPRoute by which KServe leads requests to a service; none where it uses an Ingress."""
-        inside = f"namespaces/{workload.namespace}/httproutes/{workload.name}"
-        path = f"/apis/gateway.networking.k8s.io/v1/{inside}"
+        """Return the service's HTTPRoute, or None if KServe uses an Ingress."""
+        resource_path = f"namespaces/{workload.namespace}/httproutes/{workload.name}"
+        path = f"/apis/gateway.networking.k8s.io/v1/{resource_path}"
         try:
             return self._ask("GET", path, about=f"the HTTPRoute of {workload}")
         except WorkloadMissing:
@@ -90,9 +90,9 @@ class ModelCalls(ApiServer):
         return loading.refusals_of(events, loading.applied_at(live))
 
     def _serving_pods(self, child: Object, workload: Workload) -> Iterator[ServingPod]:
-        everything, new = self._pods(child, workload)
-        present = {pod["metadata"]["uid"] for pod in new}
-        for pod in everything:
+        all_pods, new = self._pods(child, workload)
+        current_uids = {pod["metadata"]["uid"] for pod in new}
+        for pod in all_pods:
             if (pod.get("status") or {}).get("phase") in {"Succeeded", "Failed"}:
                 continue
             annotations = inference.annotations_of(pod)
@@ -101,27 +101,29 @@ class ModelCalls(ApiServer):
                 storage_uri=annotations.get(inference.SOURCE, ""),
                 digest=annotations.get(ANNOTATION_MODEL_DIGEST, ""),
                 ready=cluster_objects.condition(pod, "Ready").get("status") == "True",
-                new=pod["metadata"]["uid"] in present,
+                new=pod["metadata"]["uid"] in current_uids,
                 terminating="deletionTimestamp" in pod["metadata"],
             )
 
     def _children(self, workload: Workload) -> list[Object]:
         """List the Deployments of every predictor, canary and revision of a service."""
         path = f"/apis/apps/v1/namespaces/{workload.namespace}/deployments"
-        selected = [("labelSelector", f"{inference.OF_SERVICE}={workload.name}")]
-        return list(self._list(path, selected))
+        selector = [("labelSelector", f"{inference.OF_SERVICE}={workload.name}")]
+        return list(self._list(path, selector))
 
-    def _child(self, live: Object, workload: Workload, wanted: Predictor) -> Object | None:
-        """Find the Deployment of a predictor; none while KServe has not made it."""
+    def _child(self, live: Object, workload: Workload, predictor: Predictor) -> Object | None:
+        """Return a predictor's Deployment, or None until KServe has created it."""
         children = self._children(workload)
         if inference.mode_of(live) is ServingMode.KNATIVE:
             revision = inference.latest_revision(live)
-            found = (
-                each
-                for each in children
-                if each["metadata"]["labels"].get(inference.OF_REVISION) == revision
+            matching = (
+                deployment
+                for deployment in children
+                if deployment["metadata"]["labels"].get(inference.OF_REVISION) == revision
             )
         else:
-            name = inference.child_name(workload.name, wanted)
-            found = (each for each in children if each["metadata"]["name"] == name)
-        return next(found, None)
+            name = inference.child_name(workload.name, predictor)
+            matching = (
+                deployment for deployment in children if deployment["metadata"]["name"] == name
+            )
+        return next(matching, None)

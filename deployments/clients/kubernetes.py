@@ -1,6 +1,6 @@
-"""The Kubernetes adapter: the port's calls on the official client, and nothing of it beyond.
+"""The cluster client, implemented with the official Kubernetes client.
 
-One :class:`KubernetesCluster` per cluster and process (``connect`` keeps them).
+``connect`` caches one :class:`KubernetesCluster` per cluster and process.
 """
 
 import threading
@@ -38,7 +38,7 @@ _opening = threading.Lock()
 
 
 def connect(connection: ClusterConnection) -> ServingCluster:
-    """Answer this process's adapter for a cluster. Raise ClusterRefused for bad credentials."""
+    """Return this process's client for a cluster. Raise ClusterRefused for invalid credentials."""
     with _opening:
         return _connect(connection, connection.changed_at())
 
@@ -49,15 +49,20 @@ def _connect(connection: ClusterConnection, changed_at: int) -> "KubernetesClust
 
 
 class KubernetesCluster(ModelCalls, WatchCalls):
-    """The port (:class:`deployments.clients.serving.ServingCluster`) on a real API server."""
+    """Implements :class:`deployments.clients.serving.ServingCluster` against an API server."""
 
     def check(self, namespace: str = "default") -> ClusterCheck:
-        version = self._ask("GET", "/version", about="its version").get("gitVersion", "unknown")
+        version = self._ask("GET", "/version", about="the version endpoint").get(
+            "gitVersion", "unknown"
+        )
         may_apply = self._may_apply(namespace)
         if may_apply is False:
-            sentence = f"Kubernetes {version}, but the portal may not apply Deployments there."
+            sentence = (
+                f"Connected to Kubernetes {version}, but Gatehouse is not allowed to apply "
+                "Deployments."
+            )
         else:
-            sentence = f"Kubernetes {version} answers."
+            sentence = f"Connected to Kubernetes {version}."
         return ClusterCheck(version, may_apply, sentence)
 
     def _may_apply(self, namespace: str) -> bool | None:
@@ -69,14 +74,14 @@ class KubernetesCluster(ModelCalls, WatchCalls):
         }
         path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
         try:
-            answer = self._ask("POST", path, body=body, about="an access review")
+            review = self._ask("POST", path, body=body, about="an access review")
         except ClusterRefused:
             return None
-        return bool((answer.get("status") or {}).get("allowed"))
+        return bool((review.get("status") or {}).get("allowed"))
 
     def require_namespace(self, namespace: str) -> None:
         path, about = f"/api/v1/namespaces/{namespace}", f"namespace {namespace}"
-        with suppress(NotAllowed):  # it need not let us read namespaces
+        with suppress(NotAllowed):  # permission to read namespaces is optional
             self._ask("GET", path, about=about)
 
     def create_namespace(self, namespace: str) -> None:
@@ -84,13 +89,13 @@ class KubernetesCluster(ModelCalls, WatchCalls):
         self._ask("POST", "/api/v1/namespaces", body=body, about=f"the new namespace {namespace}")
 
     def require_sight(self, namespace: str) -> None:
-        for prefix, what in (
+        for prefix, resource in (
             ("/api/v1", "pods"),
             ("/apis/apps/v1", "replicasets"),
             ("/api/v1", "events"),
         ):
-            path = f"{prefix}/namespaces/{namespace}/{what}"
-            self._ask("GET", path, query=[("limit", "1")], about=f"the {what} of {namespace}")
+            path = f"{prefix}/namespaces/{namespace}/{resource}"
+            self._ask("GET", path, query=[("limit", "1")], about=f"the {resource} of {namespace}")
 
     def current(self, workload: Workload) -> WorkloadState:
         try:
@@ -144,19 +149,19 @@ class KubernetesCluster(ModelCalls, WatchCalls):
         steady: timedelta = AT_ONCE,
     ) -> RolloutStatus:
         live = self._live(workload)
-        seen = KINDS[workload.kind].status(live)
-        if seen.done and not (steady and KINDS[workload.kind].runs_always):
-            return seen
+        status = KINDS[workload.kind].status(live)
+        if status.done and not (steady and KINDS[workload.kind].runs_always):
+            return status
         pods, new = self._pods(live, workload)
-        if seen.done:
-            return rollouts.if_steady(seen, new, steady=steady, patience=patience, at=self._now)
+        if status.done:
+            return rollouts.if_steady(status, new, steady=steady, patience=patience, at=self._now)
         if workload.kind is WorkloadKind.STATEFUL_SET:
-            seen = with_stuck_pods(seen, live, pods)
+            status = with_stuck_pods(status, live, pods)
         problems = rollouts.problems_of(new)
-        judged = rollouts.with_reasons(seen, live, problems, at=self._now, patience=patience)
-        if not problems and not judged.failed:
-            return judged
-        return RolloutStatus(**{**vars(judged), "warnings": self._warnings(workload, live, new)})
+        evaluated = rollouts.with_reasons(status, live, problems, at=self._now, patience=patience)
+        if not problems and not evaluated.failed:
+            return evaluated
+        return RolloutStatus(**{**vars(evaluated), "warnings": self._warnings(workload, live, new)})
 
     def delete_pod(self, namespace: str, pod: StuckPod) -> None:
         # The replacement has the same name. The precondition protects it: the server then returns 409.
@@ -166,8 +171,8 @@ class KubernetesCluster(ModelCalls, WatchCalls):
             self._ask("DELETE", path, body=body, about=f"pod {pod.name}")
 
     def running_digests(self, workload: Workload) -> RunningDigests:
-        everything, new = self._pods(self._live(workload), workload)
-        return cluster_objects.running(workload, everything, new)
+        all_pods, new = self._pods(self._live(workload), workload)
+        return cluster_objects.running(workload, all_pods, new)
 
     def list_workloads(self, namespace: str) -> list[WorkloadState]:
         states = [

@@ -1,10 +1,10 @@
-"""How far the rollout of a model is: its Deployment, its pods and KServe's own status together tell.
+"""Compute a model's rollout status from its Deployment, its pods and KServe's status.
 
-``Ready`` alone says little: it stays true while an update fails, and the service's own
-``observedGeneration`` is its child's. So a rollout is done when the child Deployment carries what was
-applied, has replaced all of its pods, and the model's own status says that it is loaded. A canary of the
-Standard mode has no such status: ``reconcileCanaryDeployments`` (KServe 0.20, predictor.go) writes a
-``CanaryStatus`` without it, so that its pods alone tell.
+``Ready`` is not enough: it stays true while an update fails, and the service's
+``observedGeneration`` is its child's. A rollout is complete when the child Deployment has the
+applied template, all its pods are replaced, and the model status is loaded. A Standard-mode canary
+has no model status (``reconcileCanaryDeployments`` in KServe 0.20, predictor.go), so only its pods
+are used.
 """
 
 from collections.abc import Iterable
@@ -30,62 +30,64 @@ _REFUSED = frozenset({"BlockedByFailedLoad", "InvalidSpec"})
 
 @dataclass(frozen=True)
 class Look:
-    """Everything that one look at a predictor's rollout has seen."""
+    """The cluster state read in one poll of a predictor's rollout."""
 
     live: Object
     child: Object | None
-    """Its Deployment; none while KServe has not made it."""
+    """The predictor's Deployment, or None until KServe has created it."""
     wanted: Predictor
     beside: bool
-    """Whether it is a challenger beside another predictor."""
+    """Whether the predictor is a canary next to another predictor."""
     problems: tuple[PodProblem, ...]
     at: datetime
     patience: timedelta
     refusals: tuple[str, ...] = ()
-    """What KServe's controller said since the apply, where it cannot make the Deployment."""
+    """Errors that KServe's controller has reported since the apply, if it cannot create the Deployment."""
 
 
-def judge(look: Look) -> RolloutStatus:
-    """Say how far it is: done, under way, or failed and why."""
-    counted = rollouts.status_of(look.child) if look.child else _NOTHING
-    seen = replace(counted, phase=RolloutPhase.PROGRESSING)
-    failed = _failure(look)
-    if failed:
-        patient_until = applied_at(look.live) + look.patience
-        phase = RolloutPhase.FAILED if look.at >= patient_until else RolloutPhase.PROGRESSING
-        return replace(seen, phase=phase, reason=failed, problems=look.problems)
-    if look.child is None or not carries(look.child, look.wanted):
-        return _not_begun(seen, look)
-    if not counted.done:
+def judge(snapshot: Look) -> RolloutStatus:
+    """Return whether the rollout is complete, in progress or failed, and why."""
+    deployment_status = rollouts.status_of(snapshot.child) if snapshot.child else _NOTHING
+    rollout = replace(deployment_status, phase=RolloutPhase.PROGRESSING)
+    failure = _failure(snapshot)
+    if failure:
+        deadline = applied_at(snapshot.live) + snapshot.patience
+        phase = RolloutPhase.FAILED if snapshot.at >= deadline else RolloutPhase.PROGRESSING
+        return replace(rollout, phase=phase, reason=failure, problems=snapshot.problems)
+    if snapshot.child is None or not carries(snapshot.child, snapshot.wanted):
+        return _not_begun(rollout, snapshot)
+    if not deployment_status.done:
         return rollouts.with_reasons(
-            seen, look.child, look.problems, at=look.at, patience=look.patience
+            rollout, snapshot.child, snapshot.problems, at=snapshot.at, patience=snapshot.patience
         )
-    waits_for = _waits_for(look)
-    if waits_for:
-        return replace(seen, reason=waits_for)
-    reason = f"The model is loaded; {seen.available} of {seen.desired} pods serve it."
-    return replace(seen, phase=RolloutPhase.DONE, reason=reason)
+    pending_reason = _waits_for(snapshot)
+    if pending_reason:
+        return replace(rollout, reason=pending_reason)
+    reason = f"The model is loaded and served by {rollout.available} of {rollout.desired} pods."
+    return replace(rollout, phase=RolloutPhase.DONE, reason=reason)
 
 
-def _not_begun(seen: RolloutStatus, look: Look) -> RolloutStatus:
-    if not look.refusals:
-        return replace(seen, reason="KServe has not begun with the new model yet.")
-    is_late = look.at >= applied_at(look.live) + look.patience
+def _not_begun(rollout: RolloutStatus, snapshot: Look) -> RolloutStatus:
+    if not snapshot.refusals:
+        return replace(rollout, reason="Waiting for KServe to start rolling out the new model.")
+    is_late = snapshot.at >= applied_at(snapshot.live) + snapshot.patience
     phase = RolloutPhase.FAILED if is_late else RolloutPhase.PROGRESSING
-    return replace(seen, phase=phase, reason=f"KServe cannot serve the model: {look.refusals[0]}.")
+    return replace(
+        rollout, phase=phase, reason=f"KServe cannot serve the model: {snapshot.refusals[0]}."
+    )
 
 
 def refusals_of(events: Iterable[Object], since: datetime) -> tuple[str, ...]:
-    """Return why the controller gave up, the latest first.
+    """Return the controller's error messages, newest first.
 
-    Of a canary that cannot be made the status says nothing, nor of an address that nothing loads; each error
-    of a reconciliation is an event (``InferenceServiceReconciler.Reconcile``).
+    The status does not report a canary that cannot be created or an unsupported URI, but each
+    reconciliation error is an event (``InferenceServiceReconciler.Reconcile``).
     """
     messages = [
-        (when, str(each.get("message") or "").strip().rstrip("."))
-        for each in events
-        if each.get("reason") == "InternalError"
-        and (when := moment(each.get("lastTimestamp"))) is not None
+        (when, str(event.get("message") or "").strip().rstrip("."))
+        for event in events
+        if event.get("reason") == "InternalError"
+        and (when := moment(event.get("lastTimestamp"))) is not None
         and when >= since
     ]
     return tuple(message for _, message in sorted(messages, reverse=True) if message)
@@ -94,74 +96,76 @@ def refusals_of(events: Iterable[Object], since: datetime) -> tuple[str, ...]:
 _NOTHING = RolloutStatus(phase=RolloutPhase.PROGRESSING, reason="")
 
 
-def carries(child: Object, wanted: Predictor) -> bool:
-    """Return whether the pods that a Deployment wants are told to load this model, by this change."""
+def carries(child: Object, predictor: Predictor) -> bool:
+    """Return whether the Deployment's pod template has this predictor's model and annotations."""
     template = child["spec"]["template"].get("metadata") or {}
     annotations = template.get("annotations") or {}
-    marks = {**wanted.annotations, inference.SOURCE: wanted.storage_uri}
-    return all(annotations.get(name) == value for name, value in marks.items())
+    expected = {**predictor.annotations, inference.SOURCE: predictor.storage_uri}
+    return all(annotations.get(name) == value for name, value in expected.items())
 
 
-def _failure(look: Look) -> str:
-    """Return why the model is not loaded, in the cluster's words; empty if nothing says so.
+def _failure(snapshot: Look) -> str:
+    """Return KServe's reason why the model failed to load, or an empty string.
 
-    A refused spec never reaches the child; a failed load counts only once the child carries what was
-    applied, or it would be the failure of what was there before.
+    An invalid spec never reaches the child Deployment. A failed load counts only after the child
+    has the applied template, because it could otherwise belong to the previous model.
     """
-    status = _model_status(look)
+    status = _model_status(snapshot)
     transition = status.get("transitionStatus")
     if transition not in _REFUSED:
         return ""
-    if transition != "InvalidSpec" and (look.child is None or not carries(look.child, look.wanted)):
+    if transition != "InvalidSpec" and (
+        snapshot.child is None or not carries(snapshot.child, snapshot.wanted)
+    ):
         return ""
     info = status.get("lastFailureInfo") or {}
-    sentence = f"KServe cannot serve the model: {info.get('reason') or transition}"
+    summary = f"KServe cannot serve the model: {info.get('reason') or transition}"
     if info.get("exitCode"):
-        sentence += f", exit code {info['exitCode']}"
+        summary += f", exit code {info['exitCode']}"
     message = str(info.get("message") or "").strip().rstrip(".")
-    return f"{sentence} ({message})." if message else f"{sentence}."
+    return f"{summary} ({message})." if message else f"{summary}."
 
 
 def _canary_status(live: Object, name: str) -> Object:
-    listed = (live.get("status") or {}).get("canaryStatuses") or []
-    return next((each for each in listed if each.get("name") == name), {})
+    statuses = (live.get("status") or {}).get("canaryStatuses") or []
+    return next((status for status in statuses if status.get("name") == name), {})
 
 
-def _is_canary(look: Look) -> bool:
-    return look.beside and inference.mode_of(look.live) is ServingMode.STANDARD
+def _is_canary(snapshot: Look) -> bool:
+    return snapshot.beside and inference.mode_of(snapshot.live) is ServingMode.STANDARD
 
 
-def _model_status(look: Look) -> Object:
-    """Return what is said of the model; the status of a service with a canary is about the other one."""
-    found: Object = (look.live.get("status") or {}).get("modelStatus") or {}
-    return {} if _is_canary(look) else found
+def _model_status(snapshot: Look) -> Object:
+    """Return the model status. For a canary it is empty, because the status describes the stable model."""
+    model_status: Object = (snapshot.live.get("status") or {}).get("modelStatus") or {}
+    return {} if _is_canary(snapshot) else model_status
 
 
-def _waits_for(look: Look) -> str:
-    """Say what the status still lacks although all pods are there."""
-    if _is_canary(look):
-        is_ready = _canary_status(look.live, look.wanted.name).get("ready")
+def _waits_for(snapshot: Look) -> str:
+    """Return what the rollout is still waiting for once all pods are available."""
+    if _is_canary(snapshot):
+        is_ready = _canary_status(snapshot.live, snapshot.wanted.name).get("ready")
         return "" if is_ready else "The canary is not ready yet."
-    transition = _model_status(look).get("transitionStatus")
+    transition = _model_status(snapshot).get("transitionStatus")
     if transition != LOADED:
         return f"KServe is loading the model ({transition or 'no status yet'})."
-    if inference.mode_of(look.live) is ServingMode.KNATIVE:
-        component = inference.component_of(look.live)
+    if inference.mode_of(snapshot.live) is ServingMode.KNATIVE:
+        component = inference.component_of(snapshot.live)
         if component.get("latestReadyRevision") != component.get("latestCreatedRevision"):
             return "The new revision is not ready yet."
-    ready = condition(look.live, "Ready")
+    ready = condition(snapshot.live, "Ready")
     if ready.get("status") != "True":
-        why = ready.get("message") or ready.get("reason") or "no reason given"
-        return f"The service is not ready: {why}."
+        reason = ready.get("message") or ready.get("reason") or "no reason given"
+        return f"The service is not ready: {reason}."
     return ""
 
 
 def applied_at(live: Object) -> datetime:
-    """Return when our last apply that changed something was written, by the cluster's clock."""
+    """Return the time of Gatehouse's last effective apply, by the cluster's clock."""
     times = [
         moment(entry.get("time"))
         for entry in live["metadata"].get("managedFields") or []
         if entry.get("manager") == FIELD_MANAGER and entry.get("operation") == "Apply"
     ]
-    written = [each for each in times if each is not None]
-    return max(written, default=datetime.fromisoformat(live["metadata"]["creationTimestamp"]))
+    timestamps = [time for time in times if time is not None]
+    return max(timestamps, default=datetime.fromisoformat(live["metadata"]["creationTimestamp"]))

@@ -1,4 +1,4 @@
-"""What is sent to the cluster: the fields that are ours, and only those."""
+"""Build server-side apply manifests that contain only the fields Gatehouse owns."""
 
 import copy
 import json
@@ -24,13 +24,13 @@ _CONTAINERS = ("containers", "initContainers")
 
 
 def path_of(workload: Workload) -> str:
-    """Answer the path of a workload in the API."""
+    """Return a workload's API path."""
     return f"{collection(workload.kind, workload.namespace)}/{workload.name}"
 
 
 def collection(kind: WorkloadKind, namespace: str) -> str:
-    place = PLACES[kind]
-    return f"/apis/{place.api_version}/namespaces/{namespace}/{place.plural}"
+    resource = PLACES[kind]
+    return f"/apis/{resource.api_version}/namespaces/{namespace}/{resource.plural}"
 
 
 def to_apply(
@@ -39,10 +39,10 @@ def to_apply(
     images: Mapping[str, str],
     template: Mapping[str, Any] | None,
 ) -> Object:
-    """Write the body of an apply that makes ``images`` what the workload runs.
+    """Build the manifest that sets the workload's images.
 
-    An apply gives up every field of ours that it leaves out, so the body begins with what we own
-    already: the whole template if we created the workload, else the images.
+    An apply releases every owned field that it omits, so the manifest starts from the fields
+    Gatehouse already owns: the whole template if it created the workload, otherwise the images.
     Raise WorkloadMissing, or ClusterRefused for an unknown container.
     """
     owned = {} if live is None else owned_part(live)
@@ -52,7 +52,7 @@ def to_apply(
         _put_images(body["spec"]["template"]["spec"], images)
     elif live is None:
         raise WorkloadMissing(
-            f"{workload} is not in the cluster, and the portal has no template to create it from."
+            f"{workload} does not exist in the cluster, and Gatehouse has no template to create it from."
         )
     else:
         body = owned
@@ -60,7 +60,7 @@ def to_apply(
         pod = template_of(workload.kind, live)["spec"]
         if is_one_value(workload.kind, live):
             spec |= {kind: copy.deepcopy(pod[kind]) for kind in _CONTAINERS if kind in pod}
-            # Nobody else's change between this look and the apply may be lost.
+            # Do not overwrite a concurrent change made between the read and the apply.
             body["metadata"] = {**body.get("metadata", {}), "resourceVersion": _revision(live)}
         _put_known_images(workload, spec, pod, images)
     body["apiVersion"], body["kind"] = PLACES[workload.kind].api_version, workload.kind.value
@@ -76,21 +76,22 @@ def _revision(live: Object) -> str:
 
 
 def is_one_value(kind: WorkloadKind, live: Object) -> bool:
-    """Return whether whoever applies one container replaces all of them.
+    """Return whether applying one container replaces the whole container list.
 
-    So it is where a definition names no key of the list, as that of Argo Rollouts before 1.9 does not.
-    Managers then own ``f:containers`` and nothing in it.
+    This happens when a CRD defines no list key, as in Argo Rollouts before 1.9. Managers then own
+    ``f:containers`` as a single value.
     """
-    way = ["f:" + step for step in PLACES[kind].template]
-    return cluster_objects.is_leaf(live, *way, "f:spec", "f:containers")
+    path = ["f:" + step for step in PLACES[kind].template]
+    return cluster_objects.is_leaf(live, *path, "f:spec", "f:containers")
 
 
 def secure(
     body: Object, images: Mapping[str, str], security: Mapping[str, Any], *, keep: bool = False
 ) -> None:
-    """Make exactly these security contexts ours, of the containers whose images are.
+    """Set the security contexts of the containers whose images are applied.
 
-    With ``keep`` what stands there stays where ``security`` says nothing: it may be somebody else's.
+    With ``keep``, an existing context that ``security`` omits is kept, because another manager may
+    have set it.
     """
     for container in _containers_of(body):
         if container["name"] in images:
@@ -101,14 +102,14 @@ def secure(
 
 
 def security_before(kind: WorkloadKind, live: Object) -> Object:
-    """Return the security contexts that are to come back with the images, by container.
+    """Return the security contexts to restore in a rollback, by container.
 
-    They are those that our earlier applies own, and all of them where an apply replaces every container.
+    These are the ones Gatehouse owns, or all of them if the container list is atomic.
     """
     return {
-        each["name"]: each["securityContext"]
-        for each in _containers_of(live if is_one_value(kind, live) else owned_part(live))
-        if each.get("securityContext")
+        container["name"]: container["securityContext"]
+        for container in _containers_of(live if is_one_value(kind, live) else owned_part(live))
+        if container.get("securityContext")
     }
 
 
@@ -121,25 +122,25 @@ def _containers_of(body: Object) -> Iterator[Object]:
 
 
 def mark(body: Object, annotations: Mapping[str, str] | None) -> None:
-    """Make exactly these annotations ours; ``None`` leaves those that we have."""
+    """Set the annotations that Gatehouse owns. ``None`` keeps the current ones."""
     if annotations is not None:
         body["metadata"]["annotations"] = dict(annotations)
 
 
 def check_images(workload: Workload, images: Mapping[str, str]) -> None:
-    """Let references with a digest pass. Raise ClusterRefused for one that a registry could move."""
+    """Raise ClusterRefused unless every image is referenced by digest."""
     if not images:
-        raise ClusterRefused(f"There is no image to put into {workload}.")
+        raise ClusterRefused(f"There are no images to apply to {workload}.")
     for container, image in images.items():
         if not _BY_DIGEST.fullmatch(image):
             raise ClusterRefused(
-                f"{workload}: the image of container {container} is {image!r}; only "
-                "repository@sha256:… says which image it is."
+                f"{workload}: image {image!r} of container {container} has no digest. Use "
+                "repository@sha256:…."
             )
 
 
 def _filled_in(workload: Workload, template: Mapping[str, Any]) -> Object:
-    """Complete a template: the selector, and the labels that fit it."""
+    """Add the default selector and matching labels to a template."""
     spec: Object = copy.deepcopy(dict(template))
     fallback = {"matchLabels": {"app.kubernetes.io/name": workload.name}}
     selector = spec.setdefault("selector", fallback)
@@ -158,36 +159,38 @@ def _put_images(pod: Object, images: Mapping[str, str]) -> None:
 
 
 def _put_known_images(
-    workload: Workload, ours: Object, live: Object, images: Mapping[str, str]
+    workload: Workload, owned: Object, live: Object, images: Mapping[str, str]
 ) -> None:
-    """Set the images of containers that are there; a name that is not would add a container."""
+    """Set the images of existing containers.
+
+    An unknown name is rejected, because it would add a container.
+    """
     for container, image in images.items():
         kinds = [kind for kind in _CONTAINERS if _named(live.get(kind), container)]
         if not kinds:
-            known = [each["name"] for kind in _CONTAINERS for each in live.get(kind) or []]
+            names = [entry["name"] for kind in _CONTAINERS for entry in live.get(kind) or []]
             raise ClusterRefused(
-                f"{workload} has no container {container!r}; it has {', '.join(known)}. "
-                "The binding must name one of them."
+                f"{workload} has no container {container!r}. Bind one of its containers: {', '.join(names)}."
             )
-        _item(ours.setdefault(kinds[0], []), container)["image"] = image
+        _item(owned.setdefault(kinds[0], []), container)["image"] = image
 
 
 def _named(containers: Any, name: str) -> bool:
-    return any(each["name"] == name for each in containers or [])
+    return any(container["name"] == name for container in containers or [])
 
 
 def _item(containers: list[Object], name: str) -> Object:
-    for each in containers:
-        if each["name"] == name:
-            return each
+    for container in containers:
+        if container["name"] == name:
+            return container
     containers.append({"name": name})
     return containers[-1]
 
 
 def owned_part(live: Object) -> Object:
-    """Extract from a live object the fields that our earlier applies own.
+    """Extract the fields that Gatehouse owns from a live object.
 
-    As ``ExtractDeployment`` of client-go does, from ``metadata.managedFields``.
+    Uses ``metadata.managedFields``, like client-go's ``ExtractDeployment``.
     """
     for entry in live["metadata"].get("managedFields") or []:
         ours = entry.get("manager") == FIELD_MANAGER and entry.get("operation") == "Apply"
@@ -209,12 +212,15 @@ def _extract(value: Any, fields: Object) -> Any:
         }
     extracted = []
     for step, inner in steps.items():
-        kind, _, spelled = step.partition(":")
-        wanted = json.loads(spelled)
+        kind, _, encoded = step.partition(":")
+        key_fields = json.loads(encoded)
         for item in value:
-            if kind == "v" and item == wanted:
+            if kind == "v" and item == key_fields:
                 extracted.append(item)
-            elif kind == "k" and all(item.get(key) == each for key, each in wanted.items()):
-                # The keys name the item: an apply needs them even where only a field is ours.
-                extracted.append({**wanted, **_extract(item, inner)})
+            elif kind == "k" and all(
+                item.get(key) == expected for key, expected in key_fields.items()
+            ):
+                # The keys identify the item, so the apply needs them even if only one field is
+                # owned.
+                extracted.append({**key_fields, **_extract(item, inner)})
     return extracted

@@ -1,4 +1,4 @@
-"""Where each kind of workload is in the API, and where in it its pod template is."""
+"""The API resource and pod template path of each workload kind."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -12,7 +12,7 @@ _TEMPLATE: Final = ("spec", "template")
 
 @dataclass(frozen=True)
 class Place:
-    """Where a kind is."""
+    """A workload kind's API version, plural name and path to its pod template."""
 
     api_version: str
     plural: str
@@ -30,16 +30,16 @@ PLACES: Final[Mapping[WorkloadKind, Place]] = {
 
 
 def template_of(kind: WorkloadKind, body: Object) -> Object:
-    """Return the pod template of a workload; empty where the object has none."""
-    found = body
+    """Return a workload's pod template, or an empty dict."""
+    node = body
     for step in PLACES[kind].template:
-        found = found.get(step) or {}
-    return found
+        node = node.get(step) or {}
+    return node
 
 
 def make_template(kind: WorkloadKind, body: Object) -> Object:
-    """Return the same, to be written to: what is missing on the way is made."""
-    found = body
+    """Return a workload's pod template for writing, creating missing parent fields."""
+    node = body
     for step in PLACES[kind].template:
-        found = found.setdefault(step, {})
-    return found
+        node = node.setdefault(step, {})
+    return node

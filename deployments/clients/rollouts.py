@@ -1,4 +1,4 @@
-"""How a rollout is doing, judged as ``kubectl rollout status`` does, with the reasons of its pods."""
+"""Compute a rollout's status like ``kubectl rollout status``, with the errors of its pods."""
 
 from collections.abc import Iterable
 from dataclasses import replace
@@ -11,7 +11,7 @@ from deployments.clients.cluster_objects import condition, moment
 Object = dict[str, Any]
 
 NEVER_STARTS = frozenset({"InvalidImageName", "ErrImageNeverPull"})
-"""Waiting reasons that no patience cures."""
+"""Waiting reasons that never resolve on their own."""
 CANNOT_START = frozenset(
     {
         "CrashLoopBackOff",
@@ -30,9 +30,9 @@ _MOST_WARNINGS = 5
 
 
 def status_of(live: Object) -> RolloutStatus:
-    """Read a Deployment by itself: the numbers, and whether it is done."""
+    """Return a Deployment's rollout status from the object alone."""
     metadata, spec, status = live["metadata"], live["spec"], live.get("status") or {}
-    numbers = RolloutStatus(
+    rollout = RolloutStatus(
         phase=RolloutPhase.PROGRESSING,
         reason="",
         desired=spec.get("replicas", 1),
@@ -43,129 +43,131 @@ def status_of(live: Object) -> RolloutStatus:
         generation=metadata.get("generation", 0),
         observed_generation=status.get("observedGeneration", 0),
     )
-    waits_for = _waits_for(numbers, paused=bool(spec.get("paused")))
-    if waits_for:
-        return replace(numbers, reason=waits_for)
-    reason = f"{numbers.available} of {numbers.desired} pods run the new version."
-    return replace(numbers, phase=RolloutPhase.DONE, reason=reason)
+    pending_reason = _waits_for(rollout, paused=bool(spec.get("paused")))
+    if pending_reason:
+        return replace(rollout, reason=pending_reason)
+    reason = f"{rollout.available} of {rollout.desired} pods run the new version."
+    return replace(rollout, phase=RolloutPhase.DONE, reason=reason)
 
 
-def _waits_for(seen: RolloutStatus, *, paused: bool) -> str:
-    """Say what is still missing; nothing if the rollout is done."""
-    if seen.observed_generation < seen.generation:
-        return "The cluster has not begun with the new version yet."
-    if paused and seen.updated < seen.desired:
-        return "The rollout is paused in the cluster; somebody has to resume it there."
-    if seen.updated < seen.desired:
-        return f"{seen.updated} of {seen.desired} pods are replaced."
-    if seen.total > seen.updated:
-        return f"{seen.total - seen.updated} pods of the version before are still there."
-    if seen.available < seen.updated:
-        return f"{seen.available} of {seen.updated} new pods are available."
+def _waits_for(rollout: RolloutStatus, *, paused: bool) -> str:
+    """Return what the rollout is waiting for, or an empty string if it is complete."""
+    if rollout.observed_generation < rollout.generation:
+        return "Waiting for the cluster to observe the new version."
+    if paused and rollout.updated < rollout.desired:
+        return "The rollout is paused. Resume it in the cluster to continue."
+    if rollout.updated < rollout.desired:
+        return f"{rollout.updated} of {rollout.desired} pods are updated."
+    if rollout.total > rollout.updated:
+        return f"{rollout.total - rollout.updated} old pods are pending termination."
+    if rollout.available < rollout.updated:
+        return f"{rollout.available} of {rollout.updated} new pods are available."
     return ""
 
 
 def if_steady(
-    seen: RolloutStatus,
+    rollout: RolloutStatus,
     pods: Iterable[Object],
     *,
     steady: timedelta,
     patience: timedelta,
     at: datetime,
 ) -> RolloutStatus:
-    """Take back that a rollout is done while one of its pods may still turn out to crash.
+    """Keep a rollout in progress until its pods have stayed ready for long enough.
 
-    A container without a readiness probe is ready as soon as it runs, and a Deployment without
-    ``minReadySeconds`` counts its pod as available from that moment on (``IsPodAvailable`` in
-    ``k8s.io/kubernetes/pkg/api/v1/pod/util.go``), however often it has crashed before.
+    A container without a readiness probe is ready as soon as it starts. Without
+    ``minReadySeconds``, its pod is then available (``IsPodAvailable`` in
+    ``k8s.io/kubernetes/pkg/api/v1/pod/util.go``), however often it has crashed.
     """
-    staying = [pod for pod in pods if "deletionTimestamp" not in pod["metadata"]]
-    for pod in staying:
-        name, ran = pod["metadata"]["name"], _ran_before_it_ended(pod)
-        needed = min(max(steady, ran + steady), max(steady, patience))
+    active_pods = [pod for pod in pods if "deletionTimestamp" not in pod["metadata"]]
+    for pod in active_pods:
+        name, previous_run = pod["metadata"]["name"], _ran_before_it_ended(pod)
+        needed = min(max(steady, previous_run + steady), max(steady, patience))
         since = _ready_since(pod)
         if since is None or since + needed > at:
-            left = round(needed.total_seconds())
-            sentence = f"Pod {name} is ready and must stay so for {left} second{'s'[: left != 1]}."
-            if ran:
-                sentence += (
-                    f" It ended by itself after {round(ran.total_seconds())} seconds before."
+            seconds = round(needed.total_seconds())
+            message = f"Pod {name} is ready and must stay ready for {seconds} second{'s'[: seconds != 1]}."
+            if previous_run:
+                message += (
+                    f" It previously exited after {round(previous_run.total_seconds())} seconds."
                 )
             steady_in = since + needed - at if since else None
             return replace(
-                seen, phase=RolloutPhase.PROGRESSING, reason=sentence, steady_in=steady_in
+                rollout, phase=RolloutPhase.PROGRESSING, reason=message, steady_in=steady_in
             )
-    return seen
+    return rollout
 
 
 def _ready_since(pod: Object) -> datetime | None:
-    """Return since when a pod is ready with the containers that run now; none if it is not ready."""
+    """Return when the pod became ready with its current containers, or None if it is not ready."""
     ready = condition(pod, "Ready")
     if ready.get("status") != "True":
         return None
-    begun = [
-        ((each.get("state") or {}).get("running") or {}).get("startedAt")
-        for each in (pod.get("status") or {}).get("containerStatuses") or []
+    start_times = [
+        ((container.get("state") or {}).get("running") or {}).get("startedAt")
+        for container in (pod.get("status") or {}).get("containerStatuses") or []
     ]
-    times = [moment(each) for each in (ready.get("lastTransitionTime"), *begun)]
-    return max((each for each in times if each is not None), default=None)
+    times = [moment(value) for value in (ready.get("lastTransitionTime"), *start_times)]
+    return max((time for time in times if time is not None), default=None)
 
 
 def _ran_before_it_ended(pod: Object) -> timedelta:
-    """Return for how long the longest-lived container ran that has been started again."""
+    """Return the longest previous run time among the pod's restarted containers."""
     ended = [
-        (each.get("lastState") or {}).get("terminated") or {}
-        for each in (pod.get("status") or {}).get("containerStatuses") or []
+        (state.get("lastState") or {}).get("terminated") or {}
+        for state in (pod.get("status") or {}).get("containerStatuses") or []
     ]
     runs = [
-        datetime.fromisoformat(each["finishedAt"]) - datetime.fromisoformat(each["startedAt"])
-        for each in ended
-        if each.get("startedAt") and each.get("finishedAt")
+        datetime.fromisoformat(state["finishedAt"]) - datetime.fromisoformat(state["startedAt"])
+        for state in ended
+        if state.get("startedAt") and state.get("finishedAt")
     ]
     return max(runs, default=timedelta(0))
 
 
 def with_reasons(
-    seen: RolloutStatus,
+    rollout: RolloutStatus,
     live: Object,
     problems: tuple[PodProblem, ...],
     *,
     at: datetime,
     patience: timedelta,
 ) -> RolloutStatus:
-    """Judge an unfinished rollout by its new pods: still under way, or failed and why."""
-    if seen.observed_generation < seen.generation:
-        return seen
-    seen = replace(seen, problems=problems)
+    """Decide from its new pods whether an incomplete rollout has failed, and add the reason."""
+    if rollout.observed_generation < rollout.generation:
+        return rollout
+    rollout = replace(rollout, problems=problems)
     progressing = condition(live, "Progressing")
     if progressing.get("reason") == "ProgressDeadlineExceeded":
-        sentence = sentence_of(problems[0]) if problems else progressing.get("message", "")
-        reason = f"The cluster gave up waiting (ProgressDeadlineExceeded). {sentence}"
-        return replace(seen, phase=RolloutPhase.FAILED, reason=reason)
-    refused = condition(live, "ReplicaFailure")
-    if refused.get("status") == "True":
-        return _without_pods(seen, refused, at, patience)
+        detail = sentence_of(problems[0]) if problems else progressing.get("message", "")
+        reason = f"The rollout exceeded its progress deadline (ProgressDeadlineExceeded). {detail}"
+        return replace(rollout, phase=RolloutPhase.FAILED, reason=reason)
+    failure = condition(live, "ReplicaFailure")
+    if failure.get("status") == "True":
+        return _without_pods(rollout, failure, at, patience)
     for problem in problems:
         if _is_hopeless(problem, at, patience):
-            return replace(seen, phase=RolloutPhase.FAILED, reason=sentence_of(problem))
+            return replace(rollout, phase=RolloutPhase.FAILED, reason=sentence_of(problem))
     if problems:
-        return replace(seen, reason=f"{seen.reason} {sentence_of(problems[0])}")
-    return seen
+        return replace(rollout, reason=f"{rollout.reason} {sentence_of(problems[0])}")
+    return rollout
 
 
 def _without_pods(
-    seen: RolloutStatus, refused: Object, at: datetime, patience: timedelta
+    rollout: RolloutStatus, failure: Object, at: datetime, patience: timedelta
 ) -> RolloutStatus:
-    """Judge a rollout whose pods the cluster does not take.
+    """Evaluate a rollout whose pods the cluster rejects.
 
-    Old pods that go may make room within a quota. Nothing but another pod satisfies Pod Security.
+    A quota error may clear when old pods terminate. A Pod Security violation never clears.
     """
-    message = refused.get("message", "")
-    sentence = f"The cluster does not take its pods: {message}"
-    since = moment(refused.get("lastTransitionTime"))
+    message = failure.get("message", "")
+    reason = f"The cluster rejected the pods: {message}"
+    since = moment(failure.get("lastTransitionTime"))
     is_late = since is not None and since + patience <= at
-    is_over = is_late or _POD_SECURITY in message
-    return replace(seen, phase=RolloutPhase.FAILED if is_over else seen.phase, reason=sentence)
+    has_failed = is_late or _POD_SECURITY in message
+    return replace(
+        rollout, phase=RolloutPhase.FAILED if has_failed else rollout.phase, reason=reason
+    )
 
 
 def _is_hopeless(problem: PodProblem, at: datetime, patience: timedelta) -> bool:
@@ -176,14 +178,14 @@ def _is_hopeless(problem: PodProblem, at: datetime, patience: timedelta) -> bool
 
 
 def problems_of(pods: Iterable[Object]) -> tuple[PodProblem, ...]:
-    """List why containers of pods do not run, the gravest first."""
-    found = [
+    """Return the problems of the pods' containers, most severe first."""
+    problems = [
         problem
         for pod in pods
         if "deletionTimestamp" not in pod["metadata"]
         for problem in _pod_problems(pod)
     ]
-    return tuple(sorted(found, key=lambda each: each.reason not in CANNOT_START))
+    return tuple(sorted(problems, key=lambda problem: problem.reason not in CANNOT_START))
 
 
 def _pod_problems(pod: Object) -> Iterable[PodProblem]:
@@ -215,34 +217,34 @@ def _container_problem(pod: str, container: Object) -> PodProblem | None:
 
 
 def sentence_of(problem: PodProblem) -> str:
-    """Say a problem so that it may stand on a page."""
+    """Format a pod problem as a user-facing message."""
     if not problem.container:
-        return f"Pod {problem.pod} finds no node: {problem.message or problem.reason}."
-    sentence = f"Container {problem.container} of pod {problem.pod} does not run: {problem.reason}"
+        return f"Pod {problem.pod} cannot be scheduled: {problem.message or problem.reason}."
+    message = f"Container {problem.container} of pod {problem.pod} is not running: {problem.reason}"
     if problem.exit_code is not None:
-        sentence += f", it ended with exit code {problem.exit_code}"
+        message += f", exit code {problem.exit_code}"
         if problem.restarts:
-            sentence += f" and was started again {problem.restarts} times"
+            message += f", restarted {problem.restarts} times"
     if problem.message:
-        sentence += f" ({problem.message.rstrip('.')})"
-    return sentence + "."
+        message += f" ({problem.message.rstrip('.')})"
+    return message + "."
 
 
-def warnings_of(events: Iterable[Object], about: Iterable[Object]) -> tuple[str, ...]:
-    """Tell the latest warnings about some objects, newest first, each once."""
-    uids = {each["metadata"]["uid"] for each in about}
-    own_events = [each for each in events if each["involvedObject"].get("uid") in uids]
+def warnings_of(events: Iterable[Object], objects: Iterable[Object]) -> tuple[str, ...]:
+    """Return the latest distinct warning events for the objects, newest first."""
+    uids = {obj["metadata"]["uid"] for obj in objects}
+    own_events = [event for event in events if event["involvedObject"].get("uid") in uids]
     own_events.sort(key=_when, reverse=True)
-    sentences = [f"{each.get('reason', '')}: {each.get('message', '')}" for each in own_events]
-    return tuple(dict.fromkeys(sentences))[:_MOST_WARNINGS]
+    messages = [f"{event.get('reason', '')}: {event.get('message', '')}" for event in own_events]
+    return tuple(dict.fromkeys(messages))[:_MOST_WARNINGS]
 
 
 def _when(event: Object) -> str:
     series = event.get("series") or {}
-    seen = (
+    timestamps = (
         series.get("lastObservedTime"),
         event.get("lastTimestamp"),
         event.get("eventTime"),
         event["metadata"].get("creationTimestamp"),
     )
-    return next((str(each) for each in seen if each), "")
+    return next((str(timestamp) for timestamp in timestamps if timestamp), "")

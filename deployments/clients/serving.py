@@ -1,7 +1,7 @@
-"""What a KServe InferenceService shall be and is, in plain Python: the part of the port about models.
+"""The client interface and plain Python types for KServe InferenceServices.
 
-KServe has two modes, each with a canary of its own kind. Both are one thing here: a predictor, and
-perhaps a challenger beside it that gets a part of the traffic.
+KServe's two modes implement canaries differently. Both are modeled here as a predictor and an
+optional challenger that receives a share of the traffic.
 """
 
 from collections.abc import Mapping
@@ -13,11 +13,11 @@ from typing import Any, Protocol
 from deployments.clients.cluster import DEFAULT_PATIENCE, Cluster, RolloutStatus, Workload
 
 ANNOTATION_MODEL_DIGEST = "gatehouse.dev/model-digest"
-"""On the predictor, and by KServe on its pods: the approved digest of the model that they load."""
+"""The model's approved digest. Set on the predictor; KServe copies it to the pods."""
 
 
 class ServingMode(StrEnum):
-    """How KServe deploys; cannot change once the service is there."""
+    """KServe's deployment mode. It cannot change after the service is created."""
 
     STANDARD = "Standard"
     KNATIVE = "Knative"
@@ -25,123 +25,123 @@ class ServingMode(StrEnum):
 
 @dataclass(frozen=True)
 class Predictor:
-    """What one predictor loads and how."""
+    """A predictor's model and serving settings."""
 
     storage_uri: str
     model_format: str = ""
     runtime: str = ""
-    """A serving runtime of the cluster; empty: KServe chooses one for the format."""
+    """A serving runtime in the cluster. If empty, KServe selects one for the format."""
     replicas: int | None = None
-    """``minReplicas``; none: KServe's default."""
+    """``minReplicas``, or None for KServe's default."""
     name: str = ""
-    """Tells a canary from the predictor beside which it runs; part of its Deployment's name."""
+    """Distinguishes a canary from the stable predictor. Part of its Deployment's name."""
     annotations: Mapping[str, str] = field(default_factory=dict)
-    """Our marks: which model this is by digest, and by which change request it runs."""
+    """Gatehouse's annotations: the model digest and the change request."""
     most: int = 0
-    """So many replicas may be asked for while another manager has a say in it; 0: any number."""
+    """The maximum replica count allowed by other field managers. 0 means unlimited."""
 
     @property
     def digest(self) -> str:
-        """The digest that we wrote down for it; empty if we did not."""
+        """The digest from Gatehouse's annotation, or an empty string."""
         return self.annotations.get(ANNOTATION_MODEL_DIGEST, "")
 
     def is_same_model_as(self, other: "Predictor") -> bool:
-        """Return whether both load the same."""
+        """Return whether both predictors have the same URI and digest."""
         return (self.storage_uri, self.digest) == (other.storage_uri, other.digest)
 
     def as_json(self) -> dict[str, Any]:
-        """Return it as a step remembers it."""
+        """Serialize the predictor for a deployment step's record."""
         return asdict(self)
 
 
 @dataclass(frozen=True)
 class Serving:
-    """What the whole service shall be.
+    """The desired state of an InferenceService.
 
-    In the Standard mode a challenger runs beside the predictor. In the Knative mode it *is* the
-    predictor, and the revision that was rolled out before gets the rest of the traffic.
+    In Standard mode, a challenger runs next to the predictor. In Knative mode, it *is* the
+    predictor, and the previous revision receives the remaining traffic.
     """
 
     predictor: Predictor
     mode: ServingMode = ServingMode.STANDARD
     challenger: Predictor | None = None
     percent: int = 0
-    """The challenger's part of the traffic."""
+    """The challenger's traffic percentage."""
     stopped: bool = False
-    """Whether it shall have no pods at all."""
+    """Whether the service is scaled to zero pods."""
 
 
 @dataclass(frozen=True)
 class ServingState:
-    """What the cluster wants the service to be."""
+    """An InferenceService's spec, as read from the cluster."""
 
     workload: Workload
     exists: bool
     predictor: Predictor | None = None
     mode: ServingMode = ServingMode.STANDARD
     canaries: int = 0
-    """How many challengers it has, ours or somebody else's; a pinned Knative revision is one."""
+    """The number of canaries from any manager. A pinned Knative revision counts as one."""
     stopped: bool = False
     is_ours: bool = False
 
 
 @dataclass(frozen=True)
 class ServingPod:
-    """One pod of a predictor, and the model that it was told to load."""
+    """A predictor pod, and the model it is configured to load."""
 
     pod: str
     storage_uri: str
     digest: str
     ready: bool
     new: bool
-    """Whether it is of the present state of its Deployment."""
+    """Whether the pod belongs to its Deployment's current revision."""
     terminating: bool
 
 
 @dataclass(frozen=True)
 class Served:
-    """Who answers the service's requests."""
+    """The pods and revisions that serve an InferenceService's traffic."""
 
     workload: Workload
     pods: tuple[ServingPod, ...]
-    """Of every predictor and revision of the service."""
+    """The pods of every predictor and revision."""
     elsewhere: tuple[str, ...] = ()
-    """Canaries and revisions beside the predictor, with their part of the traffic, in words."""
+    """Descriptions of other canaries and revisions that receive traffic."""
 
 
 class ServingCluster(Cluster, Protocol):
-    """The calls about models. As those of :class:`Cluster`: bounded, and only ``ClusterError``s."""
+    """A cluster client with model operations. Every call has a timeout and raises only ``ClusterError``."""
 
     def serving(self, workload: Workload) -> ServingState:
-        """Read an InferenceService; ``exists`` is false when it is not there."""
+        """Read an InferenceService. ``exists`` is false if it was not found."""
 
     def serve(
         self, workload: Workload, serving: Serving, *, dry_run: bool = False, force: bool = False
     ) -> ServingState:
-        """Make the service like this; it is created when it is not there.
+        """Create or update the service with server-side apply.
 
-        Declarative and repeatable. Only what :class:`Serving` says becomes ours. ``force`` takes a
-        field from another manager; without it that is a ``ClusterRefused`` with ``conflicts``.
+        Idempotent. Gatehouse owns only the fields it sends. Without ``force``, a field that another
+        manager owns raises ``ClusterRefused`` with ``conflicts``.
         """
 
     def serving_rollout(
         self,
         workload: Workload,
-        wanted: Predictor,
+        predictor: Predictor,
         *,
         beside: bool = False,
         patience: timedelta = DEFAULT_PATIENCE,
     ) -> RolloutStatus:
-        """Look once at whether the predictor (a challenger, if ``beside``) has loaded its model.
+        """Return the rollout status of the predictor, or of a challenger if ``beside`` is true.
 
-        Raise ``WorkloadMissing`` when the service is gone.
+        Raise ``WorkloadMissing`` if the service does not exist.
         """
 
     def splits_traffic(self, workload: Workload) -> bool:
-        """Tell whether anything can send a challenger a part of the service's traffic, as far as is known."""
+        """Return whether the service appears to support traffic splitting."""
 
     def traffic(self, workload: Workload, challenger: Predictor) -> int | None:
-        """Read which part of the traffic the challenger really gets; none while nobody says."""
+        """Return the challenger's actual traffic percentage, or None until it is reported."""
 
     def served(self, workload: Workload) -> Served:
-        """Read who answers: every pod, and who else has a part of the traffic."""
+        """Return the service's pods and any other recipients of its traffic."""

@@ -1,7 +1,7 @@
-"""The port's calls by which a namespace is followed: list it once, then hear of every change.
+"""List and watch the objects in a namespace.
 
-As client-go's reflector does: a list gives a revision, a watch goes on from it, bookmarks move it on while
-nothing happens, and one that the API server has forgotten (410) means to list again.
+This follows client-go's reflector: a list returns a resource version, a watch continues from it,
+bookmarks advance it, and a 410 response requires a new list.
 https://kubernetes.io/docs/reference/using-api/api-concepts/#efficient-detection-of-changes
 """
 
@@ -19,22 +19,22 @@ from deployments.clients.api_server import PAGE, ApiServer
 from deployments.clients.cluster import ClusterUnavailable, WorkloadKind
 
 Object = dict[str, Any]
-Kept = TypeVar("Kept")
+Item = TypeVar("Item")
 
 POD: Final = "Pod"
 SLACK_SECONDS: Final = 5.0
-"""What a watch may be late with its end before nobody believes in it any more."""
+"""How long a watch may overrun its timeout before the connection counts as dead."""
 
 
 class Forgotten(ClusterUnavailable):
-    """The API server no longer knows what came after this revision: list again."""
+    """The resource version has expired (410 Gone). List the objects again."""
 
     code = "forgotten"
 
 
 @dataclass(frozen=True)
 class Change:
-    """One object that came, changed or went; none where only the revision moved on."""
+    """An added, modified or deleted object. A bookmark has no object."""
 
     revision: str
     live: Object | None = None
@@ -42,34 +42,37 @@ class Change:
 
 
 class WatchedCluster(Protocol):
-    """The calls. They raise only ``ClusterError``s."""
+    """A client that can list and watch objects. It raises only ``ClusterError``."""
 
     def listed(
-        self, kind: str, namespace: str, read: Callable[[Object], Kept]
-    ) -> tuple[list[Kept], str]:
-        """Return what ``read`` keeps of every object of a kind, and the revision to go on from."""
+        self, kind: str, namespace: str, read: Callable[[Object], Item]
+    ) -> tuple[list[Item], str]:
+        """Return every object of a kind, converted by ``read``, and the resource version to watch from."""
 
     def changes(self, kind: str, namespace: str, since: str, *, seconds: float) -> Iterator[Change]:
-        """Yield what happens after a revision, for so many seconds. Raise Forgotten if it is too old."""
+        """Yield the events after a resource version for this many seconds.
+
+        Raise an error if it has expired.
+        """
 
 
 class WatchCalls(ApiServer):
-    """The calls on a real API server."""
+    """Implements list and watch against an API server."""
 
     def listed(
-        self, kind: str, namespace: str, read: Callable[[Object], Kept]
-    ) -> tuple[list[Kept], str]:
-        path, kept, following = _path(kind, namespace), [], ""
+        self, kind: str, namespace: str, read: Callable[[Object], Item]
+    ) -> tuple[list[Item], str]:
+        path, items, continue_token = _path(kind, namespace), [], ""
         while True:
             query = [("limit", str(PAGE))]
-            if following:
-                query.append(("continue", following))
+            if continue_token:
+                query.append(("continue", continue_token))
             page = self._ask("GET", path, query=query, about=f"the {kind}s of {namespace}")
-            kept += [read(each) for each in page.get("items") or []]
+            items += [read(item) for item in page.get("items") or []]
             metadata = page.get("metadata") or {}
-            following = metadata.get("continue") or ""
-            if not following:
-                return kept, str(metadata.get("resourceVersion") or "")
+            continue_token = metadata.get("continue") or ""
+            if not continue_token:
+                return items, str(metadata.get("resourceVersion") or "")
 
     def changes(self, kind: str, namespace: str, since: str, *, seconds: float) -> Iterator[Change]:
         query = [
@@ -86,7 +89,9 @@ class WatchCalls(ApiServer):
         except HTTPError as error:
             raise answers.not_reached(self._host, error) from error
         except client.ApiException as error:
-            raise ClusterUnavailable(f"The cluster at {self._host}: {error.reason}") from error
+            raise ClusterUnavailable(
+                f"Could not connect to the cluster at {self._host}: {error.reason}"
+            ) from error
         try:
             if response.status != HTTPStatus.OK:
                 text = (response.read() or b"").decode("utf-8", "replace")
@@ -96,7 +101,8 @@ class WatchCalls(ApiServer):
         except HTTPError as error:
             raise answers.not_reached(self._host, error) from error
         finally:
-            # An open watch would go on streaming into a connection that others would then get.
+            # An open watch would keep streaming into a pooled connection that another request
+            # reuses.
             response.response.close()
 
     def _change_in(self, line: bytes, about: str) -> Change:
@@ -111,7 +117,7 @@ class WatchCalls(ApiServer):
 
     def _refusal(self, status: int, text: str, about: str) -> Exception:
         if status == HTTPStatus.GONE:
-            return Forgotten(f"The cluster at {self._host} no longer knows what happened since.")
+            return Forgotten(f"The watch on the cluster at {self._host} has expired.")
         return answers.refusal(self._host, status, text, about)
 
 
@@ -121,9 +127,9 @@ def _path(kind: str, namespace: str) -> str:
     return manifests.collection(WorkloadKind(kind), namespace)
 
 
-def _lines(pieces: Iterator[bytes]) -> Iterator[bytes]:
-    """Put together what the network took apart: an event is one line."""
+def _lines(chunks: Iterator[bytes]) -> Iterator[bytes]:
+    """Reassemble the chunks into lines. Each line is one event."""
     rest = b""
-    for piece in pieces:
-        *whole, rest = (rest + piece).split(b"\n")
-        yield from filter(None, whole)
+    for chunk in chunks:
+        *lines, rest = (rest + chunk).split(b"\n")
+        yield from filter(None, lines)

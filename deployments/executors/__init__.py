@@ -1,4 +1,4 @@
-"""The ways in which an environment is reached, one folder each, behind one port.
+"""Executors, which deploy to a kind of target. Each one is a subpackage.
 
-A folder's ``executor.py`` holds an ``EXECUTOR`` that says everything about it; ``registry`` finds it.
+A subpackage's ``executor.py`` defines an ``EXECUTOR``, which ``registry`` discovers.
 """

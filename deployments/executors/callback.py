@@ -1,4 +1,4 @@
-"""The token with which an outside executor reports about one deployment, once."""
+"""The single-use token with which a webhook executor reports a deployment's result."""
 
 import hashlib
 
@@ -8,12 +8,12 @@ from deployments.models import Deployment
 
 
 def callback_token(deployment: Deployment) -> str:
-    """Return the token for one report about this deployment; the same whenever the call is repeated."""
+    """Return the deployment's callback token. It stays the same when the webhook is retried."""
     return salted_hmac(
         "gatehouse.deployments.callback", str(deployment.pk), algorithm="sha256"
     ).hexdigest()
 
 
 def digest_of_token(token: str) -> str:
-    """Return what is stored of a token."""
+    """Return the token's SHA-256 hash, which is stored instead of the token."""
     return hashlib.sha256(token.encode("utf-8", "surrogatepass")).hexdigest()

@@ -1,4 +1,4 @@
-"""The fields of a target, each declared once: for the form, the API and the row."""
+"""Target fields, each declared once for the form, the API and the database."""
 
 from dataclasses import dataclass
 from typing import Any, Final
@@ -15,13 +15,13 @@ PLAIN_TEXT: Final = {"autocapitalize": "off", "spellcheck": "false"}
 
 @dataclass(frozen=True, kw_only=True)
 class TargetField:
-    """A line of text; other kinds of values are subclasses.
+    """A text field of a target. Subclasses handle other types.
 
     Attributes:
-        name: of the form's field, the API's member and, where the row has one, the column.
-        missing: what to say when it is empty; a field without it may be.
-        for_clients: what the API's description says of the answer's member.
-        is_shown: whether the environment's page shows it.
+        name: the name of the form field, the API field and, if there is one, the column.
+        missing: the error message for an empty value. Without one, the field is optional.
+        for_clients: the field's description in API responses.
+        is_shown: whether the environment page displays the field.
     """
 
     name: str
@@ -32,10 +32,10 @@ class TargetField:
     for_clients: str = ""
     is_shown: bool = True
 
-    # ── where people and machines write it ───────────────────────────────────────────────────────
+    # Forms and API
 
     def on_form(self, help_text: str) -> forms.Field:
-        """Return the form's field; what the executor needs is checked when it is known who that is."""
+        """Return the form field. It is optional here, and validated once the executor is known."""
         return forms.CharField(
             required=False,
             max_length=self.longest,
@@ -45,26 +45,26 @@ class TargetField:
         )
 
     def in_request(self) -> serializers.Field[Any, Any, Any, Any]:
-        """Return what clients send."""
+        """Return the serializer field for requests."""
         return Text(max_length=self.longest, required=False, allow_blank=True)
 
     def in_answer(self) -> serializers.Field[Any, Any, Any, Any]:
-        """Return what clients read."""
+        """Return the serializer field for responses."""
         return serializers.CharField(**self._of_answer())
 
     def _of_answer(self) -> dict[str, Any]:
-        found: dict[str, Any] = {"help_text": self.for_clients} if self.for_clients else {}
+        options: dict[str, Any] = {"help_text": self.for_clients} if self.for_clients else {}
         return (
-            found
+            options
             if self._has_column
-            else {**found, "source": f"options.{self.name}", "default": ""}
+            else {**options, "source": f"options.{self.name}", "default": ""}
         )
 
-    # ── the row ──────────────────────────────────────────────────────────────────────────────────
+    # Storage
 
     @property
     def empty(self) -> Any:
-        """What stands in the row of a target that does not have the field."""
+        """The value stored for a target whose executor does not use the field."""
         return ""
 
     def of(self, target: Target) -> Any:
@@ -74,7 +74,7 @@ class TargetField:
         return target.options.get(self.name, self.empty)
 
     def put(self, target: Target, value: Any) -> None:
-        """Keep a value in the row that the caller saves."""
+        """Set the value on the target. The caller saves it."""
         if self._has_column:
             setattr(target, self.name, value)
         elif value == self.empty:
@@ -83,7 +83,7 @@ class TargetField:
             target.options[self.name] = value
 
     def complaints(self, target: Target) -> Complaints:
-        """Return what is wrong with the target's value by itself, under the field's name."""
+        """Return the validation errors for the target's value, keyed by the field name."""
         value = self.of(target)
         if self.missing and value == self.empty:
             return {self.name: [self.missing]}
@@ -97,10 +97,10 @@ class TargetField:
 
 
 class AddressField(TargetField):
-    """An address of the web."""
+    """A URL field."""
 
     def on_form(self, help_text: str) -> forms.Field:
-        """Return the form's field; an address without a scheme is an ``https`` one."""
+        """Return the form field. A URL without a scheme defaults to ``https``."""
         return forms.URLField(
             required=False,
             max_length=self.longest,

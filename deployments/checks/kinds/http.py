@@ -1,4 +1,4 @@
-"""An address that answers as it should."""
+"""A post-deploy check that requests a URL."""
 
 from datetime import datetime
 from typing import Final
@@ -12,30 +12,35 @@ _STATUSES: Final = range(100, 600)
 
 
 class HttpProbe(CheckKind):
-    """Called again and again; nobody there is a failure, too."""
+    """Requests the URL repeatedly. A connection error counts as a failure."""
 
     name = "http"
-    title = "An address answers"
-    needs = {"address": "what is called, such as https://payments.example.com/healthz"}
-    takes = {"status": "the good status; 200 unless told", "contains": "words in the answer"}
+    title = "HTTP check"
+    needs = {"address": "the URL to request, such as https://payments.example.com/healthz"}
+    takes = {
+        "status": "the expected status code (default: 200)",
+        "contains": "text that the response must contain",
+    }
 
-    def complaint(self, wanted: Wanted) -> str:
-        """A status is one."""
-        status = wanted.get("status", _OK)
-        is_one = type(status) is int and status in _STATUSES
-        return "" if is_one else "a status is a number such as 200."
+    def complaint(self, config: Wanted) -> str:
+        """Require a valid HTTP status code."""
+        status = config.get("status", _OK)
+        is_valid = type(status) is int and status in _STATUSES
+        return "" if is_valid else "status must be an HTTP status code, such as 200."
 
-    def look(self, wanted: Wanted, environment: Environment, since: datetime) -> Look:
-        """Call it."""
+    def look(self, config: Wanted, environment: Environment, since: datetime) -> Look:
+        """Request the URL and check the response."""
         try:
-            answer = send("GET", wanted["address"], b"", {})
+            response = send("GET", config["address"], b"", {})
         except OutgoingError as error:
             return Look(Outcome.BROKEN, error.sentence)
-        if answer.status != wanted.get("status", _OK):
-            return Look(Outcome.BROKEN, f"It answers {answer.status}.")
-        if wanted.get("contains", "") not in answer.text:
-            return Look(Outcome.BROKEN, f"Its answer lacks {wanted['contains']!r:.100}.")
-        return Look(Outcome.HOLDS, f"It answers {answer.status}.")
+        if response.status != config.get("status", _OK):
+            return Look(Outcome.BROKEN, f"The URL returned HTTP {response.status}.")
+        if config.get("contains", "") not in response.text:
+            return Look(
+                Outcome.BROKEN, f"The response does not contain {config['contains']!r:.100}."
+            )
+        return Look(Outcome.HOLDS, f"The URL returned HTTP {response.status}.")
 
 
 KIND: Final = HttpProbe()

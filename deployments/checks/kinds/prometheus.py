@@ -1,6 +1,6 @@
-"""A query of Prometheus whose value stays within a bound.
+"""A post-deploy check that compares a Prometheus query with thresholds.
 
-``GET /api/v1/query`` answers a vector, a scalar, or nothing at all
+``GET /api/v1/query`` returns a vector, a scalar or an empty result
 (https://prometheus.io/docs/prometheus/latest/querying/api/#instant-queries).
 """
 
@@ -21,40 +21,50 @@ _OK: Final = 200
 
 
 class PrometheusQuery(CheckKind):
-    """Every series that the query gives has to be within the bound."""
+    """Every series that the query returns must be within the thresholds."""
 
     name = "prometheus"
-    title = "A query of Prometheus"
+    title = "Prometheus query"
     needs = {
-        "address": "of Prometheus, such as https://prometheus.example.com",
-        "query": "what is asked, such as sum(rate(errors_total[5m])) / sum(rate(requests_total[5m]))",
+        "address": "the Prometheus URL, such as https://prometheus.example.com",
+        "query": "a PromQL query, such as sum(rate(errors_total[5m])) / sum(rate(requests_total[5m]))",
     }
-    takes = {"at_most": "the largest good value, as text", "at_least": "the smallest good value"}
+    takes = {
+        "at_most": "the maximum value, as a string",
+        "at_least": "the minimum value, as a string",
+    }
 
-    def complaint(self, wanted: Wanted) -> str:
-        """It has a bound, and bounds are numbers."""
-        bounds = [wanted[name] for name in self.takes if wanted.get(name)]
+    def complaint(self, config: Wanted) -> str:
+        """Require at least one numeric threshold."""
+        bounds = [config[name] for name in self.takes if config.get(name)]
         if not bounds:
-            return "say at_most or at_least, such as 0.01."
-        return "" if all(_number(each) is not None for each in bounds) else "a bound is a number."
+            return "set at_most or at_least, such as 0.01."
+        return (
+            ""
+            if all(_number(bound) is not None for bound in bounds)
+            else "at_most and at_least must be numbers."
+        )
 
-    def look(self, wanted: Wanted, environment: Environment, since: datetime) -> Look:
-        """Ask for the present value."""
-        address = f"{wanted['address'].rstrip('/')}/api/v1/query"
+    def look(self, config: Wanted, environment: Environment, since: datetime) -> Look:
+        """Run an instant query."""
+        url = f"{config['address'].rstrip('/')}/api/v1/query"
         try:
-            answer = send("GET", f"{address}?{urlencode({'query': wanted['query']})}", b"", {})
+            response = send("GET", f"{url}?{urlencode({'query': config['query']})}", b"", {})
         except OutgoingError as error:
             return Look(Outcome.INCONCLUSIVE, error.sentence)
         try:
-            document = orjson.loads(answer.content)
+            document = orjson.loads(response.content)
             values = list(_values(document["data"]))
         except (orjson.JSONDecodeError, KeyError, TypeError, ValueError, IndexError):
-            return Look(Outcome.INCONCLUSIVE, f"It answered {answer.status}: {answer.text[:200]}")
-        if answer.status != _OK or not values:
-            return Look(Outcome.INCONCLUSIVE, "The query gives no value.")
-        if any(math.isnan(each) for each in values):
-            return Look(Outcome.INCONCLUSIVE, "The query gives no number (NaN).")
-        return _judged(wanted, values)
+            return Look(
+                Outcome.INCONCLUSIVE,
+                f"Prometheus returned HTTP {response.status}: {response.text[:200]}",
+            )
+        if response.status != _OK or not values:
+            return Look(Outcome.INCONCLUSIVE, "The query returned no data.")
+        if any(math.isnan(value) for value in values):
+            return Look(Outcome.INCONCLUSIVE, "The query returned NaN.")
+        return _judged(config, values)
 
 
 def _values(data: Any) -> Iterator[float]:
@@ -65,21 +75,21 @@ def _values(data: Any) -> Iterator[float]:
         yield float(series["value"][1])
 
 
-def _judged(wanted: Wanted, values: list[float]) -> Look:
-    most, least = _number(wanted.get("at_most")), _number(wanted.get("at_least"))
-    if most is not None and max(values) > most:
-        return Look(Outcome.BROKEN, f"It is {max(values):g}, and may be {most} at most.")
-    if least is not None and min(values) < least:
-        return Look(Outcome.BROKEN, f"It is {min(values):g}, and has to be {least} at least.")
-    return Look(Outcome.HOLDS, f"It is {values[0]:g}.")
+def _judged(config: Wanted, values: list[float]) -> Look:
+    maximum, minimum = _number(config.get("at_most")), _number(config.get("at_least"))
+    if maximum is not None and max(values) > maximum:
+        return Look(Outcome.BROKEN, f"The value {max(values):g} is above the maximum of {maximum}.")
+    if minimum is not None and min(values) < minimum:
+        return Look(Outcome.BROKEN, f"The value {min(values):g} is below the minimum of {minimum}.")
+    return Look(Outcome.HOLDS, f"The value is {values[0]:g}.")
 
 
-def _number(said: Any) -> Decimal | None:
+def _number(value: Any) -> Decimal | None:
     try:
-        found = Decimal(str(said)) if said else None
+        number = Decimal(str(value)) if value else None
     except InvalidOperation:
         return None
-    return found if found is not None and found.is_finite() else None
+    return number if number is not None and number.is_finite() else None
 
 
 KIND: Final = PrometheusQuery()

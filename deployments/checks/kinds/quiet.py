@@ -1,4 +1,4 @@
-"""No monitor complains, and nothing else is found to be wrong there."""
+"""A post-deploy check that fails if an alert or another finding is opened."""
 
 from datetime import datetime
 from typing import Final
@@ -9,18 +9,18 @@ from models_registry.models import Finding
 
 
 class Quiet(CheckKind):
-    """What was found before the change began does not count."""
+    """Ignores findings that were opened before the deployment started."""
 
     name = "quiet"
-    title = "Nothing new is found"
+    title = "No new findings"
 
-    def look(self, wanted: Wanted, environment: Environment, since: datetime) -> Look:
-        """Look for a finding since then."""
+    def look(self, config: Wanted, environment: Environment, since: datetime) -> Look:
+        """Check for open findings created since the given time."""
         newer = Finding.objects.open().filter(environment=environment, found_at__gte=since)
-        found = newer.order_by("pk").first()
-        if found is not None:
-            return Look(Outcome.BROKEN, found.sentence)
-        return Look(Outcome.HOLDS, "Nothing was found.")
+        finding = newer.order_by("pk").first()
+        if finding is not None:
+            return Look(Outcome.BROKEN, finding.sentence)
+        return Look(Outcome.HOLDS, "No findings were opened.")
 
 
 KIND: Final = Quiet()

@@ -1,4 +1,4 @@
-"""A person looks, and says whether it is good."""
+"""A post-deploy check whose result is reported by a user."""
 
 from datetime import datetime
 from typing import Final
@@ -8,19 +8,21 @@ from deployments.checks.kind import CheckKind, Look, Outcome, Wanted
 
 
 class Word(CheckKind):
-    """Whoever may deploy there says so on the change request's page. Until then it counts for nothing."""
+    """A user with the deploy permission reports the result on the change request page."""
 
     name = "word"
-    title = "A person's word"
+    title = "Manual verification"
     is_said = True
 
-    def complaint(self, wanted: Wanted) -> str:
-        """People need time."""
-        return "" if wanted.get("minutes") else "say in minutes how long people have."
+    def complaint(self, config: Wanted) -> str:
+        """Require a deadline."""
+        return (
+            "" if config.get("minutes") else "set minutes to the time allowed for the verification."
+        )
 
-    def look(self, wanted: Wanted, environment: Environment, since: datetime) -> Look:
-        """Know nothing by itself."""
-        return Look(Outcome.INCONCLUSIVE, "Nobody has said yet whether it is good.")
+    def look(self, config: Wanted, environment: Environment, since: datetime) -> Look:
+        """Return an inconclusive result, because only a user can decide."""
+        return Look(Outcome.INCONCLUSIVE, "Waiting for manual verification.")
 
 
 KIND: Final = Word()

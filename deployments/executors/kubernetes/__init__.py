@@ -1,1 +1,1 @@
-"""A Kubernetes cluster runs it: server-side apply, watch the rollout, compare what runs by digest."""
+"""The Kubernetes executor: applies changes, waits for the rollout and verifies digests."""

@@ -1,7 +1,7 @@
-"""Which addresses KServe can load a model from, and why it cannot load the others.
+"""Validate that KServe can load a model from a storage URI.
 
-KServe's own webhook lets ``mlflow-artifacts:/…`` pass, since it takes what has no ``://`` for a path, and
-fails when a pod tries to load it. So it is said at planning time.
+KServe's admission webhook accepts ``mlflow-artifacts:/…``, because it treats a URI without ``://``
+as a path, and the pod fails later. Gatehouse reports this during planning instead.
 """
 
 import re
@@ -14,17 +14,17 @@ _SCHEME = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*):")
 _USER = re.compile(r"//[^/@]*@")
 
 _WITH_MLFLOW = (
-    "its files lie behind the MLflow server, and KServe does not ask MLflow for files. Give the "
-    f"registry an artifact location that a cluster reaches ({_OBJECT_STORES}) and register the "
-    "version again"
+    "its files are served by the MLflow server, which KServe cannot download from. Configure an "
+    f"artifact location that the cluster can access ({_OBJECT_STORES}) and register the version "
+    "again"
 )
 _INSIDE_MLFLOW = (
-    "that is a name inside of MLflow and no place where files lie. Let MLflow resolve it: register the "
-    f"version from a location that a cluster reaches ({_OBJECT_STORES})"
+    "the URI is an MLflow reference, not a storage location. Register the version from a "
+    f"location that the cluster can access ({_OBJECT_STORES})"
 )
 _ON_A_MACHINE = (
-    "that is a file on one machine, which the nodes of the cluster do not have. Put the model where "
-    f"a cluster reaches it ({_OBJECT_STORES}) and register the version again"
+    "the URI is a local path that cluster nodes cannot access. Upload the model to shared "
+    f"storage ({_OBJECT_STORES}) and register the version again"
 )
 _WHY_NOT = {
     "mlflow-artifacts": _WITH_MLFLOW,
@@ -32,34 +32,34 @@ _WHY_NOT = {
     "models": _INSIDE_MLFLOW,
     "runs": _INSIDE_MLFLOW,
     "file": _ON_A_MACHINE,
-    "dbfs": "that is Databricks' own file system, for which KServe has no loader. Copy the model to "
-    f"{_OBJECT_STORES} and register it from there",
+    "dbfs": (
+        f"KServe does not support the Databricks file system. Copy the model to {_OBJECT_STORES} "
+        "and register it from there"
+    ),
 }
 for _azure in ("abfs", "abfss", "wasb", "wasbs"):
     _WHY_NOT[_azure] = (
-        "KServe loads from Azure only by the https address of a blob. Register the version with "
-        "https://ACCOUNT.blob.core.windows.net/…"
+        "KServe supports Azure storage only through HTTPS blob URLs. Register the version "
+        "with https://ACCOUNT.blob.core.windows.net/…"
     )
 
 
-def why_not_loadable(address: str) -> str:
-    """Return why KServe cannot load a model from there, as the end of a sentence; empty if it can."""
-    if not address:
-        return (
-            "it was registered without the address of its files. Register a version with one "
-            f"({_OBJECT_STORES})"
-        )
-    found = _SCHEME.match(address)
-    if found is None or re.match(r"[A-Za-z]:[\\/]", address):
+def why_not_loadable(uri: str) -> str:
+    """Return why KServe cannot load the URI, as a sentence fragment, or an empty string if it can."""
+    if not uri:
+        return f"it was registered without a URI. Register a version with one ({_OBJECT_STORES})"
+    match = _SCHEME.match(uri)
+    if match is None or re.match(r"[A-Za-z]:[\\/]", uri):
         return _ON_A_MACHINE
-    scheme = found[1].lower()
+    scheme = match[1].lower()
     if scheme in _WHY_NOT:
         return _WHY_NOT[scheme]
-    if scheme not in LOADABLE or not address[found.end() :].startswith("//"):
-        return f"KServe has no loader for {scheme}:. It loads from {_OBJECT_STORES}"
-    if _USER.search(address):
+    if scheme not in LOADABLE or not uri[match.end() :].startswith("//"):
+        return f"KServe does not support the {scheme}: scheme. Use {_OBJECT_STORES}"
+    if _USER.search(uri):
         return (
-            "the address contains a user name or password, which everybody who sees the cluster would "
-            "read. Register it without, and give KServe a secret by its service account"
+            "the URI contains a username or password, which would be visible in the cluster. "
+            "Register it without credentials, and give KServe a secret through its service "
+            "account"
         )
     return ""

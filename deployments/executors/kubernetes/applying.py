@@ -1,4 +1,4 @@
-"""Tell the cluster what to run."""
+"""The apply step: update each workload in the cluster."""
 
 from collections.abc import Sequence
 
@@ -19,10 +19,10 @@ from releases.models import ChangeRequest
 
 
 def apply(work: Work, cluster: ServingCluster, placements: Sequence[Placement]) -> None:
-    """Apply to every workload. The same apply again changes nothing, so a second worker may repeat it.
+    """Apply the change to every workload. Idempotent, so another worker can repeat it.
 
     Raises:
-        DefiniteNo: the time was over before every workload was told.
+        DefiniteNo: the deployment timed out before every workload was updated.
     """
     by_name = {placement.name: placement for placement in placements}
     before = work.step(StepVerb.PLAN).record["before"]
@@ -37,14 +37,15 @@ def apply(work: Work, cluster: ServingCluster, placements: Sequence[Placement]) 
         work.confirm()
         try:
             placement.make(cluster, before[placement.name], marks_of(work.change_request))
-        except ClusterRefused as refusal:
-            if is_first and (is_only or not may_pass(work, refusal)):
-                # Else it is tried again, or an earlier call may have arrived, and is put back.
-                work.failed(step, refusal.sentence)
+        except ClusterRefused as error:
+            if is_first and (is_only or not may_pass(work, error)):
+                # Otherwise the apply is retried, or an earlier request may have succeeded and is
+                # rolled back.
+                work.failed(step, error.sentence)
             raise
         work.done(
             step,
-            f"{placement.name} was told to run {placement.words}.",
+            f"{placement.name} was updated to {placement.words}.",
             event=DeploymentEvent.APPLIED,
             workload=str(placement.workload),
             images=placement.words,
@@ -54,13 +55,13 @@ def apply(work: Work, cluster: ServingCluster, placements: Sequence[Placement]) 
 def _refuse_late(work: Work, placement: Placement) -> None:
     if work.out_of_time:
         raise DefiniteNo(
-            f"{placement.workload} could not be told within {work.target.timeout_seconds} seconds, which the "
-            "target allows."
+            f"{placement.workload} could not be updated within the target's timeout of "
+            f"{work.target.timeout_seconds} seconds."
         )
 
 
 def marks_of(change_request: ChangeRequest) -> Marks:
-    """Return what we write on a workload, so that it says by which change request it runs."""
+    """Return the annotations that link a workload to its change request and release."""
     release = change_request.release
     return {
         ANNOTATION_CHANGE_REQUEST: change_request.label,

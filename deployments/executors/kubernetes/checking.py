@@ -1,7 +1,6 @@
-"""Hold what a target asks for, for as long as it asks, before a change counts as arrived.
+"""Run a target's post-deploy checks before the deployment succeeds.
 
-Since when something holds is written down with the step, so that another worker goes on with it. No worker
-waits between two probes.
+Progress is stored on the step, so any worker can continue. No worker waits between probes.
 """
 
 from datetime import datetime, timedelta
@@ -20,12 +19,12 @@ from deployments.results import Result
 
 PAUSE: Final = timedelta(seconds=5)
 PATIENCE: Final = timedelta(minutes=1)
-"""For how long a check may be broken, or say nothing, before that counts: one bad look is no failure."""
+"""How long a check may fail or be inconclusive before the deployment fails."""
 _LONG: Final = timedelta(seconds=30)
 """A passing check with more time to go than this is probed less often."""
 _EVERY: Final = timedelta(seconds=10)
 _UNSEEN: Final = timedelta(minutes=2)
-"""After so long without a look nobody knows that it held."""
+"""After this long without a probe, the check's timer restarts."""
 _HELD: Final = "held"
 
 
@@ -33,78 +32,84 @@ def check(work: Work) -> None:
     """Probe each check once, and suspend the deployment until it has passed for long enough.
 
     Raises:
-        DefiniteNo: it is broken, or nobody could tell; what ran before is then put back.
+        DefiniteNo: a check failed or stayed inconclusive. The deployment is then rolled back.
     """
     for step in work.open(StepVerb.VERIFY):
         if CHECK in step.record:
-            is_new, wanted = step.state == StepState.PENDING, step.record[CHECK]
+            is_new, config = step.state == StepState.PENDING, step.record[CHECK]
             work.begin(step)
-            if is_new and "address" in wanted:
+            if is_new and "address" in config:
                 # In a turn of its own, a slow probe counts against its host and not the cluster.
                 work.suspend(step, "", interval=timedelta(0))
-            evaluate = _ask if known_checks()[wanted["kind"]].is_said else _hold
-            evaluate(work, step, wanted)
+            evaluate = _ask if known_checks()[config["kind"]].is_said else _hold
+            evaluate(work, step, config)
 
 
-def _hold(work: Work, step: DeploymentStep, wanted: Wanted) -> None:
-    kind, name = known_checks()[wanted["kind"]], title_of(wanted)
-    needed = timedelta(minutes=wanted.get("minutes", 0))
-    patience = min(PATIENCE, timedelta(seconds=settings.CARRY_OUT_PATIENCE_SECONDS))
-    look = kind.look(wanted, work.deployment.environment, work.deployment.started_at)
-    now, holds = timezone.now(), look.outcome == Outcome.HOLDS
-    remaining = (needed if holds else patience) - (now - _since(work, step, now, holds=holds))
+def _hold(work: Work, step: DeploymentStep, config: Wanted) -> None:
+    kind, name = known_checks()[config["kind"]], title_of(config)
+    needed = timedelta(minutes=config.get("minutes", 0))
+    grace_period = min(PATIENCE, timedelta(seconds=settings.CARRY_OUT_PATIENCE_SECONDS))
+    result = kind.look(config, work.deployment.environment, work.deployment.started_at)
+    now, is_passing = timezone.now(), result.outcome == Outcome.HOLDS
+    remaining = (needed if is_passing else grace_period) - (
+        now - _since(work, step, now, holds=is_passing)
+    )
     if remaining <= timedelta(0):
-        if holds:
-            _done(work, step, name, look.sentence)
+        if is_passing:
+            _done(work, step, name, result.sentence)
             return
-        unclear = look.outcome == Outcome.INCONCLUSIVE
-        said = "Nobody can tell whether it holds" if unclear else "It does not hold"
-        raise DefiniteNo(f"{name}: {said}. {look.sentence}")
+        is_inconclusive = result.outcome == Outcome.INCONCLUSIVE
+        detail = "The check was inconclusive" if is_inconclusive else "The check failed"
+        raise DefiniteNo(f"{name}: {detail}. {result.sentence}")
     if work.out_of_time:
-        raise DefiniteNo(f"{name} did not hold for {wanted.get('minutes', 0)} minutes in time.")
-    interval = _EVERY if holds and remaining > _LONG else min(PAUSE, patience / 4)
-    work.suspend(step, look.sentence, interval=max(interval, MIN_POLL_INTERVAL), at_most=remaining)
+        raise DefiniteNo(
+            f"The deployment timed out before {name} had passed for {config.get('minutes', 0)} minutes."
+        )
+    interval = _EVERY if is_passing and remaining > _LONG else min(PAUSE, grace_period / 4)
+    work.suspend(
+        step, result.sentence, interval=max(interval, MIN_POLL_INTERVAL), at_most=remaining
+    )
 
 
 def _since(work: Work, step: DeploymentStep, now: datetime, *, holds: bool) -> datetime:
-    """Return since when it has been so, as far as somebody looked."""
-    kept = step.record.get(_HELD)
-    if kept and kept["holds"] == holds:
-        seen = now - datetime.fromisoformat(kept["seen"])
-        if seen <= _UNSEEN:
-            if seen >= _EVERY:
-                work.remember(step, held={**kept, "seen": now.isoformat()})
-            return datetime.fromisoformat(kept["since"])
+    """Return when the check entered its current state, counting only uninterrupted probing."""
+    streak = step.record.get(_HELD)
+    if streak and streak["holds"] == holds:
+        gap = now - datetime.fromisoformat(streak["seen"])
+        if gap <= _UNSEEN:
+            if gap >= _EVERY:
+                work.remember(step, held={**streak, "seen": now.isoformat()})
+            return datetime.fromisoformat(streak["since"])
     at = now.isoformat()
     work.remember(step, held={"holds": holds, "since": at, "seen": at})
     return now
 
 
-def _ask(work: Work, step: DeploymentStep, wanted: Wanted) -> None:
-    """Wait for a person's word, until their time is over."""
+def _ask(work: Work, step: DeploymentStep, config: Wanted) -> None:
+    """Wait for a manual verification until its deadline."""
     step.refresh_from_db(fields=["record"])
-    word, name, now = step.record.get(WORD), title_of(wanted), timezone.now()
-    if word == Result.SUCCEEDED:
-        _done(work, step, name, "A person says that it is good.")
+    result, name, now = step.record.get(WORD), title_of(config), timezone.now()
+    if result == Result.SUCCEEDED:
+        _done(work, step, name, "A user reported success.")
         return
-    if word == Result.FAILED:
-        raise DefiniteNo(f"{name}: A person says that it is not good.")
-    until = (step.started_at or now) + timedelta(minutes=wanted["minutes"])
+    if result == Result.FAILED:
+        raise DefiniteNo(f"{name}: A user reported a failure.")
+    until = (step.started_at or now) + timedelta(minutes=config["minutes"])
     if now >= until:
-        raise DefiniteNo(f"{name}: Nobody said in time that it is good.")
-    limit = f"{until:%Y-%m-%d %H:%M} UTC"
-    work.ask(step, DeploymentEvent.WORD_ASKED, check=name, until=limit)
-    message = f"Somebody has to say until {limit} whether it is good."
+        raise DefiniteNo(f"{name}: No result was reported before the deadline.")
+    deadline = f"{until:%Y-%m-%d %H:%M} UTC"
+    work.ask(step, DeploymentEvent.WORD_ASKED, check=name, until=deadline)
+    message = f"Waiting for manual verification until {deadline}."
     work.suspend(step, message, interval=_EVERY, at_most=until - now)
 
 
-def _done(work: Work, step: DeploymentStep, name: str, said: str) -> None:
-    took = timezone.now() - (step.started_at or timezone.now())
+def _done(work: Work, step: DeploymentStep, name: str, detail: str) -> None:
+    duration = timezone.now() - (step.started_at or timezone.now())
     work.done(
         step,
-        f"{name}: {said}",
+        f"{name}: {detail}",
         event=DeploymentEvent.CHECK_HELD,
         check=name,
-        said=said,
-        seconds=round(took.total_seconds()),
+        said=detail,
+        seconds=round(duration.total_seconds()),
     )

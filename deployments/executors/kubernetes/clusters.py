@@ -1,4 +1,4 @@
-"""The one place where a target's cluster becomes something that can be asked."""
+"""Create the client for a target's cluster."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -19,14 +19,14 @@ from deployments.secrets import credentials_ref
 
 
 class WholeCluster(ServingCluster, WatchedCluster, Protocol):
-    """Everything that is asked of a cluster: to run what was approved, and what runs."""
+    """A cluster client that can both deploy and watch."""
 
 
 def cluster_of(target: Target) -> WholeCluster:
-    """Return the client of the target's cluster, if its project may use the credentials.
+    """Return the client for the target's cluster, after checking that the project may use its credentials.
 
     Raises:
-        DefiniteNo: it may not, or the target names no cluster.
+        DefiniteNo: the project may not use them, or the target has no cluster.
         ClusterRefused: the credentials are invalid.
     """
     if target.cluster is not None and target.cluster.credentials:
@@ -41,15 +41,15 @@ def connect_cluster(target: Target) -> WholeCluster:
     """Return the client without a database query. The caller has checked the secret's binding.
 
     Raises:
-        DefiniteNo: the target names no cluster.
-        ClusterRefused: its credentials make no sense.
+        DefiniteNo: the target has no cluster.
+        ClusterRefused: the credentials are invalid.
     """
     if target.cluster is None:
-        raise DefiniteNo("The target names no cluster. Set the environment's target again.")
+        raise DefiniteNo("The deployment target has no cluster. Edit the target and select one.")
     connect: Callable[[ClusterConnection], WholeCluster] = import_string(settings.CLUSTER_CLIENT)
     name = target.cluster.credentials
     credentials = Path(settings.KUBERNETES_CREDENTIALS_DIR) / name if name else None
     connection = ClusterConnection.of(target.cluster.server, credentials)
     # No single call may outlast the time in which the lease must be renewed.
-    patience = min(connection.read_seconds, settings.CARRY_OUT_LEASE_SECONDS / 3)
-    return connect(replace(connection, read_seconds=patience))
+    timeout = min(connection.read_seconds, settings.CARRY_OUT_LEASE_SECONDS / 3)
+    return connect(replace(connection, read_seconds=timeout))

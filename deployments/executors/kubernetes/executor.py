@@ -1,4 +1,4 @@
-"""Kubernetes: server-side apply, watch the rollout, compare what runs by digest."""
+"""The executor for Kubernetes targets."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -47,11 +47,11 @@ from releases.models import ChangeKind, ChangeRequest
 
 
 class KubernetesExecutor(Executor):
-    """Carries out on a cluster."""
+    """Deploys with server-side apply, waits for the rollout and compares digests."""
 
     kind = "kubernetes"
     title = "Kubernetes"
-    help = "a cluster runs it, and digests are compared"
+    help = "deploys to a cluster and compares digests"
     adverb = "on a cluster"
     position = 10
     fields = (CLUSTER, NAMESPACE, SIDECARS, CHECKS)
@@ -62,65 +62,66 @@ class KubernetesExecutor(Executor):
     is_testable = True
 
     def check(self, target: Target) -> None:
-        """The namespace is the project's own, and there is time for what is to hold."""
+        """Require a namespace that the project may use, and a timeout longer than the checks."""
         refuse_strange_namespace(target)
-        minutes = sum(each.get("minutes", 0) for each in CHECKS.of(target))
+        minutes = sum(check.get("minutes", 0) for check in CHECKS.of(target))
         if minutes * 60 >= target.timeout_seconds:
             raise TargetRefused.of(
                 "timeout_seconds",
-                f"The checks hold a change for {minutes} minutes; allow an attempt more than that.",
+                f"The post-deploy checks take {minutes} minutes. Set a longer timeout.",
             )
 
     def in_words(self, target: Target) -> str:
-        return f"namespace {target.namespace} of the cluster {target.cluster}"
+        return f"namespace {target.namespace} in cluster {target.cluster}"
 
     def signed(self, target: Target) -> Document:
-        """The place, and which workload runs what."""
+        """Return the cluster, namespace and bindings."""
         return signing.signed(target)
 
     def signed_in_words(self, signed: Mapping[str, Any]) -> str:
         return signing.in_words(signed)
 
     def obstacles(self, versions: Sequence[ArtifactVersion], target: Target) -> list[str]:
-        """Images without a workload, models that KServe cannot load."""
+        """Report unbound images, and models that KServe cannot load."""
         return list(dict.fromkeys(why_not(versions, target)))
 
     def endpoint(self, target: Target) -> str:
         return f"cluster:{target.cluster_id}"
 
     def test(self, target: Target, *, prepare: bool = False) -> Tested:
-        """Ask for the cluster, the namespace, the rights and the workloads."""
+        """Check the cluster, namespace and permissions, and list the workloads."""
         with _in_words_of_the_port():
             return testing.look_around(cluster_of(target), target.namespace, prepare=prepare)
 
     def dry_run(self, change_request: ChangeRequest, target: Target) -> str:
-        """Do what the plan of the carry-out does."""
+        """Run the same validation as a deployment's plan step."""
         with _in_words_of_the_port():
             placements = _placements(change_request, target)
-            _, said = planning.try_out(
+            _, message = planning.try_out(
                 cluster_of(target), placements, change_request, keep=lambda: None
             )
-        return said
+        return message
 
     def steps(self, change_request: ChangeRequest, target: Target) -> list[PlannedStep]:
-        """Plan, then apply all, roll out all, let models take over the traffic, verify all.
+        """Return the steps: plan, apply, roll out, shift traffic, verify, and run checks.
 
-        On the way back a model takes over at once: it served here before, and what serves now is the trouble.
+        A rollback skips gradual traffic shifting, because its model has served here before and the
+        current one is faulty.
         """
-        plan = PlannedStep(StepVerb.PLAN, "Look at what runs and try the change without effect")
+        plan = PlannedStep(StepVerb.PLAN, "Read the live state and dry-run the change")
         try:
             placements = _placements(change_request, target)
         except DefiniteNo:
-            return [plan]  # which will say so
-        in_parts = change_request.kind != ChangeKind.ROLLBACK
+            return [plan]  # the plan step reports the error
+        is_gradual = change_request.kind != ChangeKind.ROLLBACK
         checks = [
-            PlannedStep(StepVerb.VERIFY, f"Check: {title_of(each)}", "", {CHECK: each})
-            for each in CHECKS.of(target)
+            PlannedStep(StepVerb.VERIFY, f"Check: {title_of(check)}", "", {CHECK: check})
+            for check in CHECKS.of(target)
         ]
-        return [plan, *_steps_of(placements, in_parts=in_parts), *checks]
+        return [plan, *_steps_of(placements, in_parts=is_gradual), *checks]
 
     def advance(self, work: Work) -> Done:
-        """Do what is not done yet."""
+        """Run the remaining steps."""
         with _in_words_of_the_port(work):
             planning.begin(work)
             placements = self._placements(work)
@@ -135,9 +136,9 @@ class KubernetesExecutor(Executor):
         return Done(verifying.summary(placements))
 
     def put_back(self, work: Work) -> list[str]:
-        """Let every workload that was applied to run what it ran before."""
+        """Restore the previous version of every changed workload."""
         if not any(step.verb == StepVerb.PUT_BACK for step in work.steps):
-            return []  # nothing was applied, perhaps since the release does not fit the target at all
+            return []  # nothing was applied, and the release may not even match the bindings
         with _in_words_of_the_port(work):
             return putting_back.put_back(work, cluster_of(work.target), self._placements(work))
 
@@ -147,40 +148,53 @@ class KubernetesExecutor(Executor):
 
 
 def _placements(change_request: ChangeRequest, target: Target) -> list[Placement]:
-    """Return what each workload shall run.
+    """Return the desired state of each workload.
 
-    A rollback leads to what the portal put there before, so it takes back what another manager set since.
+    A rollback restores a version that Gatehouse deployed, so it overrides later changes by other
+    field managers.
     """
     placements = placements_of(change_request.release, target)
     if change_request.kind != ChangeKind.ROLLBACK:
         return placements
-    return [each.taking_over() for each in placements]
+    return [placement.taking_over() for placement in placements]
 
 
 def _steps_of(placements: Sequence[Placement], *, in_parts: bool) -> Iterator[PlannedStep]:
-    for each in placements:
-        what = "model" if isinstance(each, ModelPlacement) else "images"
-        yield PlannedStep(StepVerb.APPLY, f"Apply the approved {what} to {each.name}", each.name)
-    for each in placements:
-        yield PlannedStep(StepVerb.ROLL_OUT, f"Roll out {each.name}", each.name)
-    models = [each for each in placements if isinstance(each, ModelPlacement) and each.percents]
-    for each in models:
-        for percent in each.percents if in_parts else ():
-            title = f"Send {percent} % of the requests to the new model of {each.name}"
-            yield PlannedStep(StepVerb.SHIFT, title, each.name, {"percent": percent})
-    for each in models:
-        yield PlannedStep(StepVerb.PROMOTE, f"Let the new model serve {each.name} alone", each.name)
-    for each in placements:
-        title = f"Compare what {each.name} runs with what was approved"
-        yield PlannedStep(StepVerb.VERIFY, title, each.name, {"artifacts": each.artifacts})
+    for placement in placements:
+        content = "model" if isinstance(placement, ModelPlacement) else "images"
+        yield PlannedStep(
+            StepVerb.APPLY, f"Apply the approved {content} to {placement.name}", placement.name
+        )
+    for placement in placements:
+        yield PlannedStep(StepVerb.ROLL_OUT, f"Roll out {placement.name}", placement.name)
+    models = [
+        placement
+        for placement in placements
+        if isinstance(placement, ModelPlacement) and placement.percents
+    ]
+    for placement in models:
+        for percent in placement.percents if in_parts else ():
+            title = f"Route {percent}% of the traffic to the new model of {placement.name}"
+            yield PlannedStep(StepVerb.SHIFT, title, placement.name, {"percent": percent})
+    for placement in models:
+        yield PlannedStep(
+            StepVerb.PROMOTE,
+            f"Route all traffic to the new model of {placement.name}",
+            placement.name,
+        )
+    for placement in placements:
+        title = f"Compare {placement.name} with the approved version"
+        yield PlannedStep(
+            StepVerb.VERIFY, title, placement.name, {"artifacts": placement.artifacts}
+        )
 
 
 @contextmanager
 def _in_words_of_the_port(work: Work | None = None) -> Iterator[None]:
     try:
         yield
-    except ClusterUnavailable as silence:
-        raise NoAnswer(silence.sentence) from silence
+    except ClusterUnavailable as error:
+        raise NoAnswer(error.sentence) from error
     except ClusterRefused as refusal:
         if work is not None and may_pass(work, refusal):
             raise NoAnswer(refusal.sentence) from refusal

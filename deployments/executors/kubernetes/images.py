@@ -1,4 +1,4 @@
-"""Images in the containers of a workload: applied by digest, compared pod by pod."""
+"""Apply, verify and roll back the container images of a workload."""
 
 import re
 from collections.abc import Sequence
@@ -36,7 +36,7 @@ _INSECURE = re.compile(r'would violate PodSecurity "([^"]+)": (.*)', re.DOTALL)
 
 @dataclass(frozen=True)
 class ImagePlacement:
-    """What the containers of one workload shall run."""
+    """The desired images of one workload's containers."""
 
     workload: Workload
     images: dict[str, str]
@@ -44,29 +44,28 @@ class ImagePlacement:
     digests: dict[str, str]
     """The approved digest, by container."""
     security: dict[str, Any]
-    """The security context that the binding gives it, by container."""
+    """The binding's security context, by container."""
     replicas: int
     """Only used when the workload does not exist yet."""
     adopt: bool
-    """Whether the images may be taken from another field manager."""
+    """Whether to take ownership of the images from another field manager."""
     artifacts: list[str]
 
     @property
     def name(self) -> str:
-        """The workload's name."""
         return self.workload.name
 
     @property
     def words(self) -> str:
-        """The images as people read them."""
+        """The images as display text."""
         return ", ".join(sorted(self.images.values()))
 
     def taking_over(self) -> Self:
-        """Return the same, which also takes back what another manager has set since."""
+        """Return a copy that overrides other field managers."""
         return replace(self, adopt=True)
 
     def look(self, cluster: ServingCluster) -> Before:
-        """Read which images run in which containers."""
+        """Read the workload's current images, security contexts and annotations."""
         state = cluster.current(self.workload)
         self._refuse_unknown_containers(state)
         return {
@@ -80,19 +79,19 @@ class ImagePlacement:
         unknown = sorted(set(self.images) - set(state.images)) if state.exists else []
         if unknown:
             raise DefiniteNo(
-                f"{self.workload} has no container {', '.join(unknown)}; it has "
-                f"{', '.join(sorted(state.images))}. Bind the artifact to one of these."
+                f"{self.workload} has no container {', '.join(unknown)}. Bind the artifact to one "
+                f"of its containers: {', '.join(sorted(state.images))}."
             )
 
     def make(
-        self, cluster: ServingCluster, before: Before, marks: Marks, *, dry_run: bool = False
+        self, cluster: ServingCluster, before: Before, annotations: Marks, *, dry_run: bool = False
     ) -> Sequence[str]:
         """Apply the images by digest."""
         state = cluster.apply(
             self.workload,
             self.images,
             security=self.security,
-            annotations=marks,
+            annotations=annotations,
             template=None if before["exists"] else self._template(),
             dry_run=dry_run,
             force=self.adopt,
@@ -102,94 +101,100 @@ class ImagePlacement:
         return state.warnings
 
     def _refuse_insecure(self, cluster: ServingCluster, warnings: Sequence[str]) -> None:
-        """Refuse what the cluster only warns of, since it strikes pods and no Deployments.
+        """Treat a Pod Security warning as an error, because it is enforced on pods and not on workloads.
 
         kubernetes.io/docs/concepts/security/pod-security-admission/#workload-resources-and-pod-templates
         """
         for warning in warnings:
-            found = _INSECURE.match(warning)
-            if found and found[1] == cluster.pod_security(self.workload.namespace):
+            match = _INSECURE.match(warning)
+            if match and match[1] == cluster.pod_security(self.workload.namespace):
                 raise DefiniteNo(
-                    f"The namespace {self.workload.namespace} takes no pods like those of {self.workload}, "
-                    f"which break its Pod Security standard {found[1]}: {found[2]}. Give the binding a "
-                    "security context, or let whoever manages the workload set it."
+                    f"The pods of {self.workload} violate Pod Security standard {match[1]} of "
+                    f"namespace {self.workload.namespace}: {match[2]}. Set a security context on "
+                    "the binding or on the workload."
                 )
 
     def _template(self) -> dict[str, int]:
-        """What the portal says of a Deployment that it makes, besides the images."""
+        """Return the spec, other than images, for a Deployment that Gatehouse creates."""
         template = {"replicas": self.replicas}
         if settings.CARRY_OUT_STEADY_SECONDS:
             template["minReadySeconds"] = settings.CARRY_OUT_STEADY_SECONDS
         return template
 
-    def status(self, cluster: ServingCluster, before: Before, marks: Marks) -> RolloutStatus:
-        """Read whether the new pods are ready."""
+    def status(self, cluster: ServingCluster, before: Before, annotations: Marks) -> RolloutStatus:
+        """Return the rollout status."""
         return cluster.rollout(self.workload, patience=patience(), steady=steady())
 
-    # ── comparing ────────────────────────────────────────────────────────────────────────────────
+    # Verification
 
     def compare(self, work: Work, cluster: ServingCluster, step: DeploymentStep) -> int:
-        """Hold the digest that each running pod reports against the approved one."""
+        """Compare the digest that each running pod reports with the approved digest."""
         if not KINDS[self.workload.kind].runs_always:
             return self._compare_what_it_was_told(cluster)
         containers = self._bound(cluster)
         if not containers:
             raise DefiniteNo(
-                f"No pod of {self.workload} runs, so nothing can be compared with what was "
-                "approved. Scale it to at least one replica."
+                f"Cannot verify {self.workload} because it has no running pods. Scale it to at "
+                "least one replica."
             )
-        self._refuse_others([each for each in containers if each.new])
-        leaving = [each for each in containers if not each.new]
-        silent = [each for each in containers if each.new and not self._is_approved(each)]
-        if leaving or silent:
+        self._refuse_others([container for container in containers if container.new])
+        outdated = [container for container in containers if not container.new]
+        unreported = [
+            container
+            for container in containers
+            if container.new and not self._is_approved(container)
+        ]
+        if outdated or unreported:
             if work.time_since(step, "waiting_since").total_seconds() <= PATIENCE_VERIFY:
-                work.suspend(step, f"Waiting for {_pods(leaving or silent)}.")
-            self._refuse_others(leaving)
-            raise NoAnswer(f"The cluster does not say which image {_pods(silent or leaving)} run.")
-        return len({each.pod for each in containers})
+                work.suspend(step, f"Waiting for {_pods(outdated or unreported)}.")
+            self._refuse_others(outdated)
+            raise NoAnswer(
+                f"The cluster has not reported the image digest of {_pods(unreported or outdated)}."
+            )
+        return len({container.pod for container in containers})
 
     def _compare_what_it_was_told(self, cluster: ServingCluster) -> int:
-        """Between its runs a CronJob has no pods: what the next one takes is compared."""
+        """Compare the pod template, because a CronJob has no pods between runs."""
         specified = cluster.current(self.workload).images
         for container, image in self.images.items():
             if specified.get(container) != image:
                 raise DefiniteNo(
-                    f"{self.workload} was told to run {specified.get(container)} in its container "
-                    f"{container}, but {image} was approved."
+                    f"Container {container} of {self.workload} is set to "
+                    f"{specified.get(container)}, but {image} was approved."
                 )
         return 0
 
     def _bound(self, cluster: ServingCluster) -> list[RunningContainer]:
         running = cluster.running_digests(self.workload)
         return [
-            each
-            for each in running.containers
-            if each.container in self.digests and not each.terminating
+            container
+            for container in running.containers
+            if container.container in self.digests and not container.terminating
         ]
 
     def _is_approved(self, container: RunningContainer) -> bool | None:
         return container.runs(self.digests[container.container])
 
     def _refuse_others(self, containers: list[RunningContainer]) -> None:
-        for each in containers:
-            if self._is_approved(each) is False:
+        for container in containers:
+            if self._is_approved(container) is False:
                 raise DefiniteNo(
-                    f"The pod {each.pod} runs {each.digest} in its container {each.container}, but "
-                    f"{self.digests[each.container]} was approved."
+                    f"Container {container.container} of pod {container.pod} runs "
+                    f"{container.digest}, but {self.digests[container.container]} was approved."
                 )
 
-    # ── putting back ─────────────────────────────────────────────────────────────────────────────
+    # Rollback
 
     def restore(
         self, work: Work, cluster: ServingCluster, step: DeploymentStep, before: Before
     ) -> tuple[str, str]:
-        """Apply the images that were there before, or no pods where there was no workload.
+        """Apply the previous images, or scale to zero if the workload did not exist before.
 
         Raises:
-            ClusterRefused: it does not take them, or they do not come up.
+            ClusterRefused: the cluster rejects the images, or the pods do not start.
         """
         if not before["exists"] and not cluster.current(self.workload).exists:
-            return "no pods, as before", "It was never made."
+            return "zero replicas", "The workload was never created."
         images = {container: before["images"].get(container) for container in self.images}
         apply = partial(
             cluster.apply,
@@ -201,26 +206,27 @@ class ImagePlacement:
                 for name, value in before["annotations"].items()
                 if name in OUR_ANNOTATIONS
             },
-            # It was created for this deployment and never ran well: it stays to be looked at, without pods.
+            # A workload that this deployment created is kept without pods, for inspection.
             template=None if before["exists"] else {"replicas": 0},
             force=self.adopt,
             restore=True,
         )
-        words = ", ".join(sorted(images.values())) if before["exists"] else "no pods, as before"
+        description = ", ".join(sorted(images.values())) if before["exists"] else "zero replicas"
         waited = work.change_once(step, "restored_at", apply)
         status = cluster.rollout(self.workload)
         delete_stuck_pods(work, cluster, step, self.workload, status)
-        return words, require_restored(work, step, status, waited)
+        return description, require_restored(work, step, status, waited)
 
 
 def _is_to_be_kept(state: WorkloadState) -> bool:
-    """Return whether there is something that could be put back.
+    """Return whether the workload has a previous state to restore.
 
-    A workload of ours without pods is what a failed first deployment left: it is made anew.
+    A Gatehouse-managed workload with zero replicas is left over from a failed first deployment, and
+    is recreated.
     """
     left_over = state.replicas == 0 and state.labels.get(LABEL_MANAGED_BY) == FIELD_MANAGER
     return state.exists and not left_over
 
 
 def _pods(containers: list[RunningContainer]) -> str:
-    return ", ".join(sorted({each.pod for each in containers}))
+    return ", ".join(sorted({container.pod for container in containers}))

@@ -1,4 +1,4 @@
-"""How long a carry-out waits for what."""
+"""Timeouts and grace periods for Kubernetes deployments."""
 
 from datetime import timedelta
 
@@ -8,7 +8,7 @@ from deployments.clients.cluster import ClusterRefused, NotAllowed
 from deployments.executors.work import Work
 
 PATIENCE_VERIFY = 30
-"""Seconds in which the last old pods may go and the nodes may report what the new ones run."""
+"""Seconds allowed for old pods to terminate and for nodes to report the new digests."""
 GRACE_BACK = 5
 """Seconds in which a restored workload may still report the failure of the release that it replaces."""
 MAX_ROLLBACK_SECONDS = 300
@@ -16,19 +16,19 @@ MAX_ROLLBACK_SECONDS = 300
 
 
 def patience() -> timedelta:
-    """Return for how long a new pod may be unable to start before its rollout counts as failed."""
+    """Return how long a new pod may fail to start before its rollout counts as failed."""
     return timedelta(seconds=settings.CARRY_OUT_PATIENCE_SECONDS)
 
 
 def steady() -> timedelta:
-    """Return for how long new pods must stay ready before their rollout is done."""
+    """Return how long new pods must stay ready before their rollout is complete."""
     return timedelta(seconds=settings.CARRY_OUT_STEADY_SECONDS)
 
 
-def may_pass(work: Work, refusal: ClusterRefused) -> bool:
-    """Return whether a refusal is to be tried again, since what it stops is half done.
+def may_pass(work: Work, error: ClusterRefused) -> bool:
+    """Return whether to retry an authorization error because the deployment is partly applied.
 
-    Before anything was applied, 401 and 403 are what they say. Afterwards they may be those of an API server
-    that has just started, and to believe them would leave a cluster between two releases.
+    Before anything is applied, 401 and 403 are final. Afterwards they may come from an API server
+    that has just restarted, and failing would leave the cluster between two releases.
     """
-    return isinstance(refusal, NotAllowed) and work.has_changed_something and not work.out_of_time
+    return isinstance(error, NotAllowed) and work.has_changed_something and not work.out_of_time

@@ -1,4 +1,4 @@
-"""Where on which cluster: the fields of a target, and who may have which namespace."""
+"""The fields of a Kubernetes target, and namespace ownership rules."""
 
 from typing import Any, Final
 
@@ -17,15 +17,13 @@ from deployments.models import Cluster, Target
 
 
 class ClusterField(TargetField):
-    """One of the clusters that the portal's administrators have entered; clients name it."""
+    """A choice of registered cluster. API clients refer to it by name."""
 
     @property
     def empty(self) -> None:
-        """No cluster."""
         return
 
     def on_form(self, help_text: str) -> forms.Field:
-        """Offer all of them."""
         return forms.ModelChoiceField(
             Cluster.objects.all(),
             required=False,
@@ -36,28 +34,25 @@ class ClusterField(TargetField):
         )
 
     def in_request(self) -> serializers.Field[Any, Any, Any, Any]:
-        """Take a name."""
         return _NamedCluster(
-            max_length=self.longest, required=False, allow_null=True, help_text="By name."
+            max_length=self.longest, required=False, allow_null=True, help_text="The cluster name."
         )
 
     def in_answer(self) -> serializers.Field[Any, Any, Any, Any]:
-        """Give the name."""
         return serializers.CharField(source="cluster.name", default=None, allow_null=True)
 
     def complaints(self, target: Target) -> Complaints:
-        """It is there, or it is missing."""
         return {} if target.cluster else {self.name: [self.missing]}
 
 
 def _the_only_one() -> Cluster | None:
-    """Return what there is to choose, where that is no choice."""
-    found = Cluster.objects.all()[:2]
-    return found[0] if len(found) == 1 else None
+    """Return the cluster if exactly one is registered."""
+    clusters = Cluster.objects.all()[:2]
+    return clusters[0] if len(clusters) == 1 else None
 
 
 class _NamedCluster(Text):
-    """A cluster's name on its way in, the cluster from then on."""
+    """A serializer field that resolves a name to a cluster."""
 
     def run_validation(self, data: Any = empty) -> Any:
         name = super().run_validation(data)
@@ -65,45 +60,42 @@ class _NamedCluster(Text):
             return None
         cluster = Cluster.objects.filter(name=name).first()
         if cluster is None:
-            raise InvalidInput.of("cluster", f"There is no cluster {name!r:.80}.")
+            raise InvalidInput.of("cluster", f"Cluster {name!r:.80} does not exist.")
         return cluster
 
 
 CLUSTER: Final = ClusterField(
     name="cluster",
     label="Cluster",
-    help="one that an administrator entered.",
+    help="a cluster that an administrator has registered.",
     longest=63,
-    missing="Name the cluster.",
+    missing="Select a cluster.",
 )
 NAMESPACE: Final = TargetField(
     name="namespace",
     label="Namespace",
-    help="where the workloads are.",
+    help="the namespace of the workloads.",
     longest=63,
-    missing="Name the namespace.",
+    missing="Enter a namespace.",
 )
 
 
 class _ListField(forms.JSONField):
-    """A list as JSON; nothing is an empty one."""
+    """A JSON form field that treats empty input as an empty list."""
 
     def to_python(self, value: Any) -> Any:
-        """Read it."""
-        found = super().to_python(value)
-        return [] if found is None else found
+        parsed = super().to_python(value)
+        return [] if parsed is None else parsed
 
 
 class ChecksField(TargetField):
-    """What has to hold after a change: a list of objects, typed as JSON."""
+    """The target's post-deploy checks, as a JSON list of objects."""
 
     @property
     def empty(self) -> list[Any]:
-        """None."""
         return []
 
     def on_form(self, help_text: str) -> forms.Field:
-        """Take JSON."""
         return _ListField(
             required=False,
             label=self.label,
@@ -112,46 +104,48 @@ class ChecksField(TargetField):
         )
 
     def in_request(self) -> serializers.Field[Any, Any, Any, Any]:
-        """Take a list."""
         return serializers.ListField(
             child=serializers.DictField(), required=False, help_text=self.help
         )
 
     def in_answer(self) -> serializers.Field[Any, Any, Any, Any]:
-        """Give the list."""
         return serializers.ListField(
             child=serializers.DictField(), source=f"options.{self.name}", default=[]
         )
 
     def complaints(self, target: Target) -> Complaints:
-        """Each is one that somebody can look at."""
-        found = complaints_of_checks(self.of(target))
-        return {self.name: found} if found else {}
+        """Validate the settings of each check."""
+        errors = complaints_of_checks(self.of(target))
+        return {self.name: errors} if errors else {}
 
 
 CHECKS: Final = ChecksField(
     name="checks",
-    label="What must hold afterwards",
-    help='such as [{"kind": "http", "address": "https://payments.example.com/healthz", "minutes": 5}].',
+    label="Post-deploy checks",
+    help=(
+        'a JSON list, such as [{"kind": "http", "address": '
+        '"https://payments.example.com/healthz", "minutes": 5}].'
+    ),
     is_shown=False,
 )
 SIDECARS: Final = TargetField(
     name="sidecars",
-    label="Known sidecars",
-    help="repositories of images that may run beside anything there, such as docker.io/istio/proxyv2.",
+    label="Allowed sidecars",
+    help="image repositories that may run in any pod, such as docker.io/istio/proxyv2.",
     longest=1000,
 )
 
 
 def refuse_strange_namespace(target: Target) -> None:
-    """A namespace of a cluster belongs to one project, or one project could deploy over another.
+    """Restrict a namespace to one project, so that projects cannot deploy over each other.
 
     Raises:
-        TargetRefused: it is the cluster's own, or another project's.
+        TargetRefused: the namespace is reserved, or another project uses it.
     """
     if target.namespace.startswith("kube-"):
         raise TargetRefused.of(
-            NAMESPACE.name, "Namespaces that begin with kube- are the cluster's own; name another."
+            NAMESPACE.name,
+            "Namespaces that start with kube- are reserved for Kubernetes. Choose another namespace.",
         )
     if target.cluster is not None:
         locked(target.cluster)
@@ -161,6 +155,6 @@ def refuse_strange_namespace(target: Target) -> None:
     if others.exists():
         raise TargetRefused.of(
             NAMESPACE.name,
-            f"The namespace {target.namespace} of {target.cluster} is another project's; name one "
-            "of your own.",
+            f"Namespace {target.namespace} in {target.cluster} is used by another project. Choose "
+            "another namespace.",
         )

@@ -1,7 +1,7 @@
-"""What one workload shall run, and everything that a carry-out does to it.
+"""The interface for a workload's desired state and the operations that deploy it.
 
-The steps are the same for every kind of workload; how each kind is looked at, applied to, watched,
-compared and put back is told by its placement.
+The steps are the same for every workload kind. A placement implements how its kind is read,
+applied, polled, verified and rolled back.
 """
 
 from collections.abc import Sequence
@@ -13,17 +13,17 @@ from deployments.executors.work import Work
 from deployments.models import DeploymentStep
 
 Before = dict[str, Any]
-"""A workload as it was before, as JSON; ``exists`` says whether there is something to put back."""
+"""A workload's state before the deployment, as JSON. ``exists`` is whether there is anything to restore."""
 Marks = dict[str, str]
-"""Our annotations: by which change request and release it runs."""
+"""The annotations that link a workload to its change request and release."""
 
 
 class Placement(Protocol):
-    """One workload in a carry-out. Calls raise ``ClusterError``s, ``DefiniteNo`` and ``Suspended``."""
+    """One workload in a deployment. Methods raise ``ClusterError``, ``DefiniteNo`` or ``Suspended``."""
 
     @property
     def workload(self) -> Workload:
-        """What is deployed to."""
+        """The workload to deploy to."""
 
     @property
     def name(self) -> str:
@@ -31,39 +31,39 @@ class Placement(Protocol):
 
     @property
     def words(self) -> str:
-        """What it shall run, as people read it."""
+        """The desired content as display text."""
 
     @property
     def artifacts(self) -> list[str]:
         """The names of the artifacts that it runs."""
 
     def taking_over(self) -> "Placement":
-        """Return the same, which also takes back what another manager has set since."""
+        """Return a copy that overrides other field managers."""
 
     def look(self, cluster: ServingCluster) -> Before:
-        """Read what runs. Raise DefiniteNo if the approved does not fit there."""
+        """Read the current state. Raise DefiniteNo if the approved version cannot be applied to it."""
 
     def make(
-        self, cluster: ServingCluster, before: Before, marks: Marks, *, dry_run: bool = False
+        self, cluster: ServingCluster, before: Before, annotations: Marks, *, dry_run: bool = False
     ) -> Sequence[str]:
-        """Tell the workload to run the approved, or let the cluster try it. Return what it warned of.
+        """Apply or dry-run the approved version, and return the cluster's warnings.
 
         Raises:
-            DefiniteNo: the cluster takes it, but would refuse the pods.
+            DefiniteNo: the cluster accepts the workload but would reject its pods.
         """
 
-    def status(self, cluster: ServingCluster, before: Before, marks: Marks) -> RolloutStatus:
+    def status(self, cluster: ServingCluster, before: Before, annotations: Marks) -> RolloutStatus:
         """Read the progress of the rollout once."""
 
     def compare(self, work: Work, cluster: ServingCluster, step: DeploymentStep) -> int:
-        """Hold what runs against what was approved, and return how many pods run it.
+        """Compare the live state with the approved version, and return the number of matching pods.
 
         Raises:
-            DefiniteNo: something else runs, or nothing.
-            NoAnswer: the cluster does not say.
+            DefiniteNo: a different version is running, or nothing is.
+            NoAnswer: the cluster does not report what is running.
         """
 
     def restore(
         self, work: Work, cluster: ServingCluster, step: DeploymentStep, before: Before
     ) -> tuple[str, str]:
-        """Let run what ran before; return what that is, and how the cluster took it."""
+        """Restore the previous state. Return its description and the cluster's status message."""

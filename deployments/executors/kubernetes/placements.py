@@ -1,4 +1,4 @@
-"""Which workload is to run what: a release, seen through the bindings of a target."""
+"""Map a release to workloads through the target's bindings."""
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -14,43 +14,42 @@ from releases.models import Release
 
 
 def placements_of(release: Release, target: Target) -> list[Placement]:
-    """Return what each bound workload shall run, ordered by name.
+    """Return the desired state of each bound workload, ordered by name.
 
-    Bindings of artifacts that the release does not contain are left alone: their workloads keep what
-    they run.
+    Workloads bound to artifacts that are not in the release are left unchanged.
 
     Raises:
-        DefiniteNo: an image has no binding or no address, a model has an address that cannot be
-            loaded or no format, or nothing is bound at all.
+        DefiniteNo: an image has no binding or URI, a model has an unsupported URI or no format, or
+            nothing is bound.
     """
     items = release.items.select_related("artifact_version__artifact")
-    return [place() for place in _places([item.artifact_version for item in items], target)]
+    return [factory() for factory in _places([item.artifact_version for item in items], target)]
 
 
 def why_not(versions: Sequence[ArtifactVersion], target: Target) -> Iterator[str]:
-    """Yield a sentence per workload that could not run them; two queries, and nobody outside is asked."""
+    """Yield an error for each workload that cannot run its version. Two queries and no external calls."""
     try:
-        places = _places(versions, target)
-    except DefiniteNo as refusal:
-        yield refusal.sentence
+        factories = _places(versions, target)
+    except DefiniteNo as error:
+        yield error.sentence
         return
-    for place in places:
+    for factory in factories:
         try:
-            place()
-        except DefiniteNo as refusal:
-            yield refusal.sentence
+            factory()
+        except DefiniteNo as error:
+            yield error.sentence
 
 
 def _places(versions: Sequence[ArtifactVersion], target: Target) -> list[Callable[[], Placement]]:
-    """Return how to make the placement of each bound workload, which its kind may refuse.
+    """Return a placement factory for each bound workload. Calling a factory may raise DefiniteNo.
 
     Raises:
-        DefiniteNo: an image has no binding, or nothing has one.
+        DefiniteNo: an image has no binding, or nothing is bound.
     """
     by_artifact = {version.artifact_id: version for version in versions}
     bindings = list(target.bindings.filter(artifact_id__in=by_artifact).select_related("artifact"))
     _refuse_unbound(versions, bindings)
-    known = {
+    model_versions = {
         model.artifact_version_id: model
         for model in ModelVersion.objects.filter(artifact_version__in=versions)
         if model.artifact_version_id is not None
@@ -59,7 +58,7 @@ def _places(versions: Sequence[ArtifactVersion], target: Target) -> list[Callabl
     for binding in bindings:
         by_workload[binding.workload, binding.workload_kind].append(binding)
     return [
-        partial(WORKLOADS[kind].placement, target, group, by_artifact, known)
+        partial(WORKLOADS[kind].placement, target, group, by_artifact, model_versions)
         for (_, kind), group in sorted(by_workload.items())
     ]
 
@@ -73,11 +72,11 @@ def _refuse_unbound(versions: Iterable[ArtifactVersion], bindings: list[Workload
     )
     if unbound:
         raise DefiniteNo(
-            f"No workload of the target is bound to {', '.join(unbound)}. Every image of a release "
-            "needs a binding in the environment's target, so that nothing approved is left behind."
+            f"The deployment target has no binding for {', '.join(unbound)}. Add a binding for "
+            "every image in the release."
         )
     if not bindings:
         raise DefiniteNo(
-            "Nothing in this release is bound to a workload of the target, so there is nothing that "
-            "could be carried out or verified. Bind an artifact in the environment's target."
+            "No artifact in this release is bound to a workload, so there is nothing to deploy "
+            "or verify. Add a binding to the deployment target."
         )

@@ -1,4 +1,4 @@
-"""The first step: look at what runs now, and ask whether the cluster would take the change."""
+"""The plan step: record the live state and dry-run the change."""
 
 from collections.abc import Callable, Sequence
 
@@ -11,22 +11,22 @@ from releases.models import ChangeRequest
 
 
 def begin(work: Work) -> None:
-    """Begin to plan: what is refused from here on is refused by the plan."""
+    """Start the plan step, so that later errors are attributed to it."""
     step = work.step(StepVerb.PLAN)
     if step.is_open:
         work.begin(step)
 
 
 def plan(work: Work, cluster: ServingCluster, placements: Sequence[Placement]) -> None:
-    """Remember what runs, and let the cluster check everything before anything is changed.
+    """Record the live state and dry-run every workload before anything changes.
 
-    What runs is remembered once: a worker that goes on later would already see its own change.
+    The state is recorded only once, because a resumed deployment would see its own changes.
     """
     step = work.step(StepVerb.PLAN)
     if not step.is_open:
         return
-    before, sentence = try_out(cluster, placements, work.change_request, keep=work.keep)
-    work.done(step, sentence, keep_in_mind={"before": before})
+    before, summary = try_out(cluster, placements, work.change_request, keep=work.keep)
+    work.done(step, summary, keep_in_mind={"before": before})
 
 
 def try_out(
@@ -36,14 +36,14 @@ def try_out(
     *,
     keep: Callable[[], None],
 ) -> tuple[dict[str, Before], str]:
-    """Read what runs, let the cluster check everything without effect, and return both in words.
+    """Read the live state and dry-run every workload. Return the state and a summary.
 
     Args:
-        keep: called between the calls, for whoever must show that he is alive.
+        keep: called between requests to renew the caller's lease.
 
     Raises:
-        DefiniteNo, ClusterRefused: it would not go.
-        ClusterUnavailable: nobody could tell.
+        DefiniteNo, ClusterRefused: the change would be rejected.
+        ClusterUnavailable: the cluster did not respond.
     """
     for namespace in {placement.workload.namespace for placement in placements}:
         cluster.require_sight(namespace)
@@ -54,24 +54,24 @@ def try_out(
     warnings: list[str] = []
     for placement in placements:
         keep()
-        marks = marks_of(change_request)
-        warnings += placement.make(cluster, before[placement.name], marks, dry_run=True)
+        annotations = marks_of(change_request)
+        warnings += placement.make(cluster, before[placement.name], annotations, dry_run=True)
     return before, _sentence(placements, before, warnings)
 
 
 def before_of(work: Work) -> dict[str, Before]:
-    """Return what the plan remembers, by workload; empty when it was never finished."""
-    remembered: dict[str, Before] = work.step(StepVerb.PLAN).record.get("before", {})
-    return remembered
+    """Return the recorded previous state by workload. Empty if the plan step never completed."""
+    states: dict[str, Before] = work.step(StepVerb.PLAN).record.get("before", {})
+    return states
 
 
 def _sentence(
     placements: Sequence[Placement], before: dict[str, Before], warnings: Sequence[str]
 ) -> str:
-    created = [each.name for each in placements if not before[each.name]["exists"]]
-    sentence = "The cluster would take the change."
+    created = [placement.name for placement in placements if not before[placement.name]["exists"]]
+    summary = "The cluster accepted the dry run."
     if created:
-        sentence += f" It will create {', '.join(created)}, which is not there yet."
+        summary += f" The deployment will create {', '.join(created)}."
     if warnings:
-        sentence += f" It warns: {'; '.join(dict.fromkeys(warnings))}."
-    return sentence
+        summary += f" Warnings: {'; '.join(dict.fromkeys(warnings))}."
+    return summary

@@ -1,4 +1,4 @@
-"""Let what ran before run on, after a definite no."""
+"""Restore the previous versions after a deployment has failed."""
 
 from collections.abc import Sequence
 
@@ -13,9 +13,10 @@ from deployments.models import StepState, StepVerb
 
 
 def put_back(work: Work, cluster: ServingCluster, placements: Sequence[Placement]) -> list[str]:
-    """Put every workload back that was applied to, and say which could not be.
+    """Roll back every changed workload, and return the errors of those that failed.
 
-    All workloads are restored at the same time, so a slow one does not keep the others on the failed release.
+    All workloads are restored at the same time, so a slow one does not keep the others on the
+    failed release.
     """
     by_name = {placement.name: placement for placement in placements}
     before = before_of(work)
@@ -24,20 +25,22 @@ def put_back(work: Work, cluster: ServingCluster, placements: Sequence[Placement
         placement = by_name[step.workload]
         work.begin(step)
         try:
-            words, outlook = placement.restore(work, cluster, step, before[placement.name])
+            description, status_message = placement.restore(
+                work, cluster, step, before[placement.name]
+            )
         except Suspended as suspended:
             resume_times.append(suspended.resume_at)
-        except ClusterRefused as refusal:
-            if may_pass(work, refusal):
+        except ClusterRefused as error:
+            if may_pass(work, error):
                 raise
-            work.failed(step, f"{placement.name} could not be put back: {refusal.sentence}")
+            work.failed(step, f"{placement.name} could not be rolled back: {error.sentence}")
         else:
             work.done(
                 step,
-                f"{placement.name} was put back to {words}. {outlook}",
+                f"{placement.name} was rolled back to {description}. {status_message}",
                 event=DeploymentEvent.PUT_BACK,
                 workload=str(placement.workload),
-                images=words,
+                images=description,
             )
     if resume_times:
         raise Suspended(min(resume_times))

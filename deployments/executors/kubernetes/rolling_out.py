@@ -1,4 +1,4 @@
-"""Watch the cluster do it."""
+"""The rollout step: wait for the new pods to become ready."""
 
 from collections.abc import Sequence
 from contextlib import suppress
@@ -23,7 +23,7 @@ def roll_out(work: Work, cluster: ServingCluster, placements: Sequence[Placement
     """Complete the step of each workload whose new pods are ready, and suspend at the first other one.
 
     Raises:
-        DefiniteNo: the cluster says that it will not come to that, or it took too long.
+        DefiniteNo: the rollout failed or timed out.
     """
     by_name = {placement.name: placement for placement in placements}
     before = before_of(work)
@@ -109,11 +109,11 @@ def delete_stuck_pods(
 
 
 def refuse_failed(work: Work, placement: Placement, status: RolloutStatus) -> None:
-    """Raise DefiniteNo when the cluster gave up, or when the target's time is over."""
+    """Raise DefiniteNo if the rollout has failed or the deployment has timed out."""
     if status.failed:
         raise DefiniteNo(status.reason)
     if work.out_of_time:
         raise DefiniteNo(
-            f"{placement.workload} was not rolled out within {work.target.timeout_seconds} seconds, "
-            f"which the target allows. The cluster's last word: {status.reason}"
+            f"The rollout of {placement.workload} did not complete within the target's timeout of "
+            f"{work.target.timeout_seconds} seconds. Last status: {status.reason}"
         )

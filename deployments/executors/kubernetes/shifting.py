@@ -1,4 +1,4 @@
-"""Let a new model take over the traffic part by part, and then alone."""
+"""Canary steps: shift traffic to a new model gradually, then promote it."""
 
 from collections.abc import Sequence
 from datetime import datetime, timedelta
@@ -18,29 +18,33 @@ from deployments.executors.port import DefiniteNo
 from deployments.executors.work import Work
 from deployments.models import DeploymentStep, StepVerb
 
-ALONE = "Nothing is beside it: it serves all requests already."
+ALONE = "No canary was needed. The model already receives all traffic."
 _SINCE = "since"
-"""In a step's record: from when on the new model has had its part, without a break."""
+"""Step record key: since when the new model has continuously had its traffic share."""
 _WITHOUT = "without"
-"""Since when the new model has been ready and has not had its part."""
+"""Step record key: since when the new model has been ready without its traffic share."""
 _SEEN = "seen"
-"""When a worker last confirmed that it had."""
+"""Step record key: when a worker last confirmed the traffic share."""
 
 
 def shift(work: Work, cluster: ServingCluster, placements: Sequence[Placement]) -> None:
-    """Give every new model its parts of the traffic; all of it only when every part has gone well.
+    """Run each model's canary steps, and promote the model only after all of them succeed.
 
     Raises:
-        DefiniteNo: the cluster says that the model fails, or it took too long.
+        DefiniteNo: the model failed, or the deployment timed out.
     """
-    models = {each.name: each for each in placements if isinstance(each, ModelPlacement)}
+    models = {
+        placement.name: placement
+        for placement in placements
+        if isinstance(placement, ModelPlacement)
+    }
     before = before_of(work)
-    for verb, deed in ((StepVerb.SHIFT, _one_part), (StepVerb.PROMOTE, _promote)):
+    for verb, run_step in ((StepVerb.SHIFT, _one_part), (StepVerb.PROMOTE, _promote)):
         for step in work.open(verb):
             model = models[step.workload]
             work.begin(step)
             if model.is_tried_beside(before[model.name]):
-                deed(work, cluster, step, model, before[model.name])
+                run_step(work, cluster, step, model, before[model.name])
             else:
                 work.done(step, ALONE)
 
@@ -48,22 +52,24 @@ def shift(work: Work, cluster: ServingCluster, placements: Sequence[Placement]) 
 def _one_part(
     work: Work, cluster: ServingCluster, step: DeploymentStep, model: ModelPlacement, before: Before
 ) -> None:
-    percent, marks = int(step.record["percent"]), marks_of(work.change_request)
-    work.change_once(step, "shifted_at", lambda: model.shift(cluster, before, marks, percent))
-    status = model.status(cluster, before, marks)
-    gets = (model.gets(cluster, before, marks) or 0) if status.done else None
-    _note_since_when(work, step, serves=gets == percent)
-    if gets != percent or not _is_held(step, model):
+    percent, annotations = int(step.record["percent"]), marks_of(work.change_request)
+    work.change_once(step, "shifted_at", lambda: model.shift(cluster, before, annotations, percent))
+    status = model.status(cluster, before, annotations)
+    actual_percent = (model.gets(cluster, before, annotations) or 0) if status.done else None
+    _note_since_when(work, step, serves=actual_percent == percent)
+    if actual_percent != percent or not _is_held(step, model):
         refuse_failed(work, model, status)
-        _refuse_unsplit(work, step, gets=gets, percent=percent)
+        _refuse_unsplit(work, step, gets=actual_percent, percent=percent)
         work.suspend(
             step,
-            status.reason if gets is None else _sentence(gets, percent, model.hold),
-            at_most=_hold_remaining(step, model) if gets == percent else None,
+            status.reason
+            if actual_percent is None
+            else _sentence(actual_percent, percent, model.hold),
+            at_most=_hold_remaining(step, model) if actual_percent == percent else None,
         )
     work.done(
         step,
-        f"The new model answered {percent} % of the requests for {_seconds(model.hold)}.",
+        f"The new model served {percent}% of the traffic for {_seconds(model.hold)}.",
         event=DeploymentEvent.SHIFTED,
         workload=str(model.workload),
         percent=percent,
@@ -71,13 +77,13 @@ def _one_part(
 
 
 def _refuse_unsplit(work: Work, step: DeploymentStep, *, gets: int | None, percent: int) -> None:
-    """Give up on a model that is ready and does not get its part.
+    """Fail if the model is ready but does not receive its traffic share.
 
     Args:
-        gets: the part that it has; none while it is not ready.
+        gets: the model's actual percentage, or None while it is not ready.
 
     Raises:
-        DefiniteNo: it has been so for longer than the cluster's patience.
+        DefiniteNo: the mismatch has lasted longer than the grace period.
     """
     if gets is None or gets == percent:
         if step.record.get(_WITHOUT):
@@ -89,37 +95,37 @@ def _refuse_unsplit(work: Work, step: DeploymentStep, *, gets: int | None, perce
         work.remember(step, **{_WITHOUT: now.isoformat()})
     elif now > datetime.fromisoformat(since) + patience():
         raise DefiniteNo(
-            f"The new model is ready and gets {gets} % of the requests, not {percent} %: KServe does not "
-            f"split them. {WAYS}"
+            f"The new model is ready but receives {gets}% of the traffic instead of {percent}%, "
+            f"because KServe is not splitting it. {WAYS}"
         )
 
 
 def _note_since_when(work: Work, step: DeploymentStep, *, serves: bool) -> None:
-    """Remember when the part was reached, and forget it when the model falters: the hold begins anew.
+    """Start the step's timer when the traffic share is reached, and reset it when the share is lost.
 
-    So it does after a time in which nobody watched, such as that between a worker that died and the next one,
-    or one in which the cluster gave no answer: nobody can tell how the model served then.
+    The timer also restarts after a gap in polling, such as a worker crash or a cluster outage,
+    because the model's health during the gap is unknown.
     """
     since, lease = step.record.get(_SINCE), timedelta(seconds=settings.CARRY_OUT_LEASE_SECONDS)
-    unwatched = _unwatched(step)
+    gap = _unwatched(step)
     now = timezone.now().isoformat()
     if not serves:
         if since is not None:
             work.remember(step, **{_SINCE: None})
-    elif since is None or unwatched > lease:
+    elif since is None or gap > lease:
         work.remember(step, **{_SINCE: now, _SEEN: now})
     else:
         work.remember(step, **{_SEEN: now})
 
 
 def _unwatched(step: DeploymentStep) -> timedelta:
-    """Return how long ago the last look was that somebody wrote down."""
-    seen = step.record.get(_SEEN)
-    return timezone.now() - datetime.fromisoformat(seen) if seen else timedelta.max
+    """Return the time since the last recorded poll."""
+    last_poll = step.record.get(_SEEN)
+    return timezone.now() - datetime.fromisoformat(last_poll) if last_poll else timedelta.max
 
 
 def _is_held(step: DeploymentStep, model: ModelPlacement) -> bool:
-    """Return whether this part was held long enough, by whichever workers."""
+    """Return whether the traffic share has been held for long enough."""
     return _hold_remaining(step, model) <= timedelta(0)
 
 
@@ -127,10 +133,13 @@ def _hold_remaining(step: DeploymentStep, model: ModelPlacement) -> timedelta:
     return datetime.fromisoformat(step.record[_SINCE]) + model.hold - timezone.now()
 
 
-def _sentence(gets: int, percent: int, hold: timedelta) -> str:
-    if gets != percent:
-        return f"The new model is ready; {gets} % of the requests go to it, and {percent} % shall."
-    return f"{gets} % of the requests go to the new model, for {_seconds(hold)}."
+def _sentence(actual_percent: int, percent: int, hold: timedelta) -> str:
+    if actual_percent != percent:
+        return (
+            f"The new model is ready and receives {actual_percent}% of the traffic. Waiting for "
+            f"{percent}%."
+        )
+    return f"Routing {actual_percent}% of the traffic to the new model for {_seconds(hold)}."
 
 
 def _seconds(hold: timedelta) -> str:
@@ -140,9 +149,9 @@ def _seconds(hold: timedelta) -> str:
 def _promote(
     work: Work, cluster: ServingCluster, step: DeploymentStep, model: ModelPlacement, before: Before
 ) -> None:
-    marks = marks_of(work.change_request)
-    work.change_once(step, "promoted_at", lambda: model.promote(cluster, before, marks))
-    status = model.promotion_status(cluster, before, marks)
+    annotations = marks_of(work.change_request)
+    work.change_once(step, "promoted_at", lambda: model.promote(cluster, before, annotations))
+    status = model.promotion_status(cluster, before, annotations)
     require_rolled_out(work, step, model, status)
     work.done(
         step,

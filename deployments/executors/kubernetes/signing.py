@@ -1,4 +1,4 @@
-"""What approvers sign about a cluster and what runs there, and how a statement reads."""
+"""The Kubernetes target's part of the approval statement, and its description."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -10,15 +10,15 @@ from deployments.models import Target, WorkloadBinding
 
 
 def signed(target: Target) -> Document:
-    """Return cluster, namespace and bindings, with what else the target says of what runs there."""
+    """Return the cluster, namespace and bindings, and the sidecars and checks if they are set."""
     cluster = target.cluster
-    beside = {each.name: each.of(target) for each in (SIDECARS, CHECKS)}
+    optional = {field.name: field.of(target) for field in (SIDECARS, CHECKS)}
     return {
         "cluster": cluster.name if cluster else "",
         "server": cluster.server if cluster else "",
         "namespace": target.namespace,
-        "bindings": [_binding(each) for each in target.bindings.all()],
-        **{name: value for name, value in beside.items() if value},
+        "bindings": [_binding(binding) for binding in target.bindings.all()],
+        **{name: value for name, value in optional.items() if value},
     }
 
 
@@ -33,11 +33,13 @@ def _binding(binding: WorkloadBinding) -> Document:
     }
 
 
-def in_words(said: Mapping[str, Any]) -> str:
-    """Return what a statement says about the target."""
-    bound = "; ".join(f"{each['artifact']} runs in {_workload(each)}" for each in said["bindings"])
-    where = f"namespace {said['namespace']} of the cluster {said['cluster']}"
-    return f"{where}, revision {said['revision']}: {bound or 'nothing is bound'}"
+def in_words(document: Mapping[str, Any]) -> str:
+    """Describe the target in an approval statement."""
+    bound = "; ".join(
+        f"{binding['artifact']} runs in {_workload(binding)}" for binding in document["bindings"]
+    )
+    location = f"namespace {document['namespace']} in cluster {document['cluster']}"
+    return f"{location}, revision {document['revision']}: {bound or 'no bindings'}"
 
 
 def _workload(binding: Mapping[str, Any]) -> str:

@@ -1,4 +1,4 @@
-"""Whether a carry-out would find what it needs: the cluster, the namespace, the rights, the workloads."""
+"""The connection test for a Kubernetes target: cluster, namespace, permissions and workloads."""
 
 from http import HTTPStatus
 
@@ -8,11 +8,11 @@ from deployments.executors.port import DefiniteNo, FoundWorkload, Tested
 
 
 def look_around(cluster: ServingCluster, namespace: str, *, prepare: bool) -> Tested:
-    """Ask for each in turn; the one effect is a namespace that was missing, if it is to be made.
+    """Run the connection test. Its only side effect is creating a missing namespace if ``prepare`` is set.
 
     Raises:
-        DefiniteNo, ClusterRefused: something is missing.
-        ClusterUnavailable: nobody could tell.
+        DefiniteNo, ClusterRefused: the namespace or a permission is missing.
+        ClusterUnavailable: the cluster did not respond.
     """
     check = cluster.check(namespace)
     is_new = False
@@ -24,8 +24,8 @@ def look_around(cluster: ServingCluster, namespace: str, *, prepare: bool) -> Te
         is_new = _make(cluster, namespace)
     if check.may_apply is False:
         raise DefiniteNo(
-            f"The portal may not change Deployments in {namespace}. Give its account in the cluster the "
-            "rights that the operator's manual names."
+            f"Gatehouse is not allowed to update Deployments in {namespace}. Grant its Kubernetes "
+            "service account the permissions listed in the documentation."
         )
     cluster.require_sight(namespace)
     workloads = [
@@ -33,16 +33,19 @@ def look_around(cluster: ServingCluster, namespace: str, *, prepare: bool) -> Te
         for state in cluster.list_workloads(namespace)
         for container, image in state.images.items()
     ]
-    there = "was created" if is_new else "is there"
-    return Tested(f"Kubernetes {check.version} answers, and {namespace} {there}.", workloads)
+    namespace_status = "was created" if is_new else "exists"
+    return Tested(
+        f"Connected to Kubernetes {check.version}. Namespace {namespace} {namespace_status}.",
+        workloads,
+    )
 
 
 def _make(cluster: ServingCluster, namespace: str) -> bool:
-    """Create the namespace; say whether it was this look that did, and not another one at the same time."""
+    """Create the namespace. Return False if a concurrent request created it first."""
     try:
         cluster.create_namespace(namespace)
-    except ClusterRefused as refusal:
-        if refusal.status != HTTPStatus.CONFLICT:
+    except ClusterRefused as error:
+        if error.status != HTTPStatus.CONFLICT:
             raise
         return False
     return True
