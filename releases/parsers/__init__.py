@@ -1,4 +1,4 @@
-"""Parsers of evidence: bytes in, facts and an outcome out (docs/evidence.md)."""
+"""Evidence parsers. Each one turns an uploaded report into facts and an outcome."""
 
 from releases.parsers.errors import EvidenceRejected as EvidenceRejected
 from releases.parsers.port import Parsed as Parsed

@@ -1,6 +1,7 @@
-"""Runs of Ansible: `ANSIBLE_STDOUT_CALLBACK=ansible.posix.json` (`plugins/callback/json.py`).
+"""Parser for Ansible runs recorded with `ANSIBLE_STDOUT_CALLBACK=ansible.posix.json`.
 
-Arguments of tasks stand in the file, and with them passwords, so it is not kept.
+The report contains task arguments, which can include passwords, so the file is not stored. Format
+source: `plugins/callback/json.py`.
 """
 
 from collections.abc import Iterator, Sequence
@@ -23,68 +24,66 @@ _COUNTS: Final = ("changed", "failures", "unreachable", "rescued")
 
 
 class Ansible(Kind):
-    """Facts: hosts, changed_hosts, changed, failures, unreachable, rescued, failed_tasks."""
+    """The `ansible` evidence kind: host and task counts of a playbook run."""
 
     kind = "ansible"
     version = "1"
-    title = "Run of Ansible"
-    report = "report of Ansible"
-    hint = "Ansible: what a playbook did, or would do"
+    title = "Ansible run"
+    report = "Ansible report"
+    hint = "Ansible: results of a playbook run or check"
     facts = {
-        "hosts": "hosts that were reached for",
-        "changed_hosts": "hosts on which something changed",
-        "changed": "tasks that changed something",
-        "failures": "tasks that failed",
-        "unreachable": "hosts that did not answer",
-        "rescued": "failures that the playbook dealt with",
-        "failed_tasks": "the first 50, with their host",
+        "hosts": "number of targeted hosts",
+        "changed_hosts": "number of hosts with changes",
+        "changed": "number of tasks that made changes",
+        "failures": "number of failed tasks",
+        "unreachable": "number of unreachable hosts",
+        "rescued": "number of failures handled by a rescue block",
+        "failed_tasks": "the first 50 failed tasks, with their hosts",
     }
     presets = (
         Preset(
             "playbook-ran",
-            "The playbook ran on every host",
+            "The playbook succeeded on every host",
             "evidence.failures == 0 && evidence.unreachable == 0",
         ),
-        Preset("nothing-changes", "The playbook would change nothing", "evidence.changed == 0"),
+        Preset("nothing-changes", "The playbook makes no changes", "evidence.changed == 0"),
     )
     first_facts = ("hosts", "changed_hosts", *_COUNTS)
     columns = ("Task", "Host")
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether its callback writes so."""
         return {"plays", "stats"} <= look.members.keys()
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return what happened on the hosts; raise EvidenceRejected for any other report."""
-        members = as_mapping(read_json_of_a_tool(stream, limit=min(limit, LARGEST)))
-        if not {"plays", "stats"} <= members.keys():
+        report = as_mapping(read_json_of_a_tool(stream, limit=min(limit, LARGEST)))
+        if not {"plays", "stats"} <= report.keys():
             raise EvidenceRejected(
-                "The report is none of Ansible: run it with ANSIBLE_STDOUT_CALLBACK=ansible.posix.json."
+                "The file is not an Ansible JSON report. Run Ansible with "
+                "ANSIBLE_STDOUT_CALLBACK=ansible.posix.json."
             )
-        hosts = list(map(as_mapping, as_mapping(members["stats"]).values()))
-        totals = {name: sum(_count(each, name) for each in hosts) for name in _COUNTS}
+        hosts = list(map(as_mapping, as_mapping(report["stats"]).values()))
+        totals = {name: sum(_count(host, name) for host in hosts) for name in _COUNTS}
         facts: dict[str, Json] = {
             "hosts": len(hosts),
-            "changed_hosts": sum(_count(each, "changed") > 0 for each in hosts),
+            "changed_hosts": sum(_count(host, "changed") > 0 for host in hosts),
             **totals,
-            "failed_tasks": list(_failed(members))[:_LISTED],
+            "failed_tasks": list(_failed(report))[:_LISTED],
         }
-        outcome, said = _judged(len(hosts), totals)
-        name = text(next(objects(members["plays"]), {}), "play", "name")
+        outcome, summary = _judged(len(hosts), totals)
+        name = text(next(objects(report["plays"]), {}), "play", "name")
         return Parsed(
             outcome,
             facts,
-            said,
+            summary,
             clip(name, 200),
             holds_secrets=True,
-            subjects=list(as_mapping(members["stats"])),
+            subjects=list(as_mapping(report["stats"])),
         )
 
     def rows(self, facts: Facts) -> Sequence[Row]:
-        """Return the tasks that failed."""
         return [
-            Row(str(each["task"]), str(each["host"]))
-            for each in map(as_mapping, as_list(facts["failed_tasks"]))
+            Row(str(failure["task"]), str(failure["host"]))
+            for failure in map(as_mapping, as_list(facts["failed_tasks"]))
         ]
 
 
@@ -92,20 +91,20 @@ def _count(host: Facts, name: str) -> int:
     return int(number(host.get(name)) or 0)
 
 
-def _failed(members: Facts) -> Iterator[dict[str, Json]]:
-    """Yield where it failed; never the messages, in which passwords stand."""
-    for play in objects(members.get("plays")):
+def _failed(report: Facts) -> Iterator[dict[str, Json]]:
+    """Yield the task and host of each failure. Messages are omitted because they can contain passwords."""
+    for play in objects(report.get("plays")):
         for task in objects(play.get("tasks")):
             for host, result in as_mapping(task.get("hosts")).items():
-                said = as_mapping(result)
-                if said.get("failed") is True or said.get("unreachable") is True:
+                host_result = as_mapping(result)
+                if host_result.get("failed") is True or host_result.get("unreachable") is True:
                     yield {"task": clip(text(task, "task", "name"), 200), "host": clip(host, 200)}
 
 
 def _judged(hosts: int, totals: dict[str, int]) -> tuple[EvidenceOutcome, str]:
     if not hosts:
-        return EvidenceOutcome.INCONCLUSIVE, "The playbook matched no host."
-    said = [f"{totals[name]} {name}" for name in _COUNTS if totals[name]]
-    sentence = f"{hosts} host{'s'[: hosts > 1]}: {', '.join(said) or 'nothing changed'}."
-    is_bad = totals["failures"] or totals["unreachable"]
-    return EvidenceOutcome.FAIL if is_bad else EvidenceOutcome.PASS, sentence
+        return EvidenceOutcome.INCONCLUSIVE, "The playbook matched no hosts."
+    parts = [f"{totals[name]} {name}" for name in _COUNTS if totals[name]]
+    summary = f"{hosts} host{'s'[: hosts > 1]}: {', '.join(parts) or 'nothing changed'}."
+    has_failures = totals["failures"] or totals["unreachable"]
+    return EvidenceOutcome.FAIL if has_failures else EvidenceOutcome.PASS, summary

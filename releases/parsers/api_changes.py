@@ -1,4 +1,4 @@
-"""What changed in an interface, and whether it breaks those who use it.
+"""Parser for API breaking-change reports from oasdiff and buf.
 
 Sources: `oasdiff/oasdiff` formatters/changes.go and checker/level.go; `bufbuild/buf` bufanalysis.
 """
@@ -34,84 +34,80 @@ _COUNTS: Final = tuple(_LEVELS.values())
 
 
 class ApiChanges(Kind):
-    """Facts: breaking, maybe_breaking, other, changes (id, level, operation, path, text)."""
+    """The `api_changes` evidence kind: API changes counted by how likely they are to break clients."""
 
     kind = "api_changes"
     version = "1"
-    title = "Changes of an API"
-    report = "report about changes of an API"
+    title = "API changes"
+    report = "API change report"
     hint = "API changes: oasdiff or buf"
     facts = {
-        "breaking": "changes that break callers",
-        "maybe_breaking": "changes that may",
-        "other": "all others",
-        "changes": "the first 500",
+        "breaking": "number of breaking changes",
+        "maybe_breaking": "number of potentially breaking changes",
+        "other": "number of non-breaking changes",
+        "changes": "the first 500 changes",
     }
-    presets = (
-        Preset("api-kept", "No change of the API breaks its callers", "evidence.breaking == 0"),
-    )
+    presets = (Preset("api-kept", "No breaking API changes", "evidence.breaking == 0"),)
     first_facts = _COUNTS
-    columns = ("Where", "What changed")
+    columns = ("Location", "Change")
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether one of the tools writes so."""
         return _changes(look.document) is not None and look.document != []
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return the changes; raise EvidenceRejected for any other report."""
         changes = _changes(read_document(stream, limit=min(limit, LARGEST)))
         if changes is None:
             raise EvidenceRejected(
-                "The report is neither of oasdiff (changelog --format json) nor of buf (breaking "
-                "--error-format json)."
+                "The file is not an oasdiff or buf report. Run oasdiff changelog --format json "
+                "or buf breaking --error-format json."
             )
-        counts = Counter(str(each["level"]) for each in changes)
+        counts = Counter(str(change["level"]) for change in changes)
         facts: dict[str, Json] = {name: counts[name] for name in _COUNTS}
-        worst_first = sorted(changes, key=lambda each: _COUNTS.index(str(each["level"])))
+        worst_first = sorted(changes, key=lambda change: _COUNTS.index(str(change["level"])))
         facts["changes"] = worst_first[:_LISTED]
-        said = [f"{counts[name]} {name.replace('_', ' ')}" for name in _COUNTS if counts[name]]
+        parts = [f"{counts[name]} {name.replace('_', ' ')}" for name in _COUNTS if counts[name]]
         outcome = EvidenceOutcome.FAIL if counts["breaking"] else EvidenceOutcome.PASS
         tools = {
             "buf" if str(change["path"]).endswith(".proto") else "oasdiff" for change in changes
         }
-        return Parsed(outcome, facts, f"Changes: {', '.join(said) or 'none'}.", tools=tools)
+        return Parsed(outcome, facts, f"Changes: {', '.join(parts) or 'none'}.", tools=tools)
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
-        """Return the sum, as for several interfaces."""
+        """Add up the reports, for example those of several APIs."""
         facts = summed(reports, _COUNTS)
-        changes = [each for one in reports for each in as_list(one.facts["changes"])]
-        changes.sort(key=lambda each: _COUNTS.index(str(as_mapping(each)["level"])))
+        changes = [change for report in reports for change in as_list(report.facts["changes"])]
+        changes.sort(key=lambda change: _COUNTS.index(str(as_mapping(change)["level"])))
         facts["changes"] = changes[:_LISTED]
         return [Parsed(worst(reports), facts, summaries(reports), name_of_all(reports))]
 
     def rows(self, facts: Facts) -> Sequence[Row]:
-        """Return the changes that break something, or may."""
+        """Return the breaking and potentially breaking changes."""
         return [
-            Row(f"{each['operation']} {each['path']}".strip(), str(each["text"]))
-            for each in map(as_mapping, as_list(facts["changes"])[:50])
-            if each["level"] != "other"
+            Row(f"{change['operation']} {change['path']}".strip(), str(change["text"]))
+            for change in map(as_mapping, as_list(facts["changes"])[:50])
+            if change["level"] != "other"
         ]
 
 
 def _changes(document: Json) -> list[dict[str, Json]] | None:
-    """Return the changes in one form; None for what neither tool writes."""
-    members = as_mapping(document)
-    listed = list(objects(members.get("changes") if "changes" in members else document))
-    if document == [] or ("changes" in members and not listed):
+    """Return the changes in a common format, or None if the document is from neither tool."""
+    fields = as_mapping(document)
+    entries = list(objects(fields.get("changes") if "changes" in fields else document))
+    if document == [] or ("changes" in fields and not entries):
         return []
-    if listed and all({"id", "text", "level"} <= each.keys() for each in listed):
-        return [_of_oasdiff(each) for each in listed]
-    lines = listed or [members]
-    if all({"path", "type", "message", "start_line"} <= each.keys() for each in lines):
+    if entries and all({"id", "text", "level"} <= change.keys() for change in entries):
+        return [_of_oasdiff(change) for change in entries]
+    lines = entries or [fields]
+    if all({"path", "type", "message", "start_line"} <= line.keys() for line in lines):
         return [
-            _change(text(each, "type"), "breaking", "", text(each, "path"), text(each, "message"))
-            for each in lines
+            _change(text(line, "type"), "breaking", "", text(line, "path"), text(line, "message"))
+            for line in lines
         ]
     return None
 
 
 def _of_oasdiff(change: Facts) -> dict[str, Json]:
-    # A level that comes later is at least as bad as the worst one known.
+    # Treat a level added by a future oasdiff version as breaking.
     level = _LEVELS.get(int(number(change.get("level")) or 3), "breaking")
     return _change(
         text(change, "id"),
@@ -122,6 +118,6 @@ def _of_oasdiff(change: Facts) -> dict[str, Json]:
     )
 
 
-def _change(id_: str, level: str, operation: str, path: str, said: str) -> dict[str, Json]:
-    named = {"id": id_, "level": level, "operation": operation, "path": path, "text": said}
-    return {name: clip(value, 300) for name, value in named.items()}
+def _change(id_: str, level: str, operation: str, path: str, description: str) -> dict[str, Json]:
+    fields = {"id": id_, "level": level, "operation": operation, "path": path, "text": description}
+    return {name: clip(value, 300) for name, value in fields.items()}

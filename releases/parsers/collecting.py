@@ -1,7 +1,7 @@
-"""Reading without garbage collection.
+"""Decorator that pauses garbage collection while a report is parsed.
 
-Python looks for garbage whenever many objects were made, at all that there are. While a large report becomes
-objects, that takes up to half of the time and finds nothing.
+Python runs the collector after many allocations. While a large report is parsed, that takes up to
+half of the time and frees nothing.
 """
 
 import gc
@@ -13,18 +13,19 @@ _P = ParamSpec("_P")
 _T = TypeVar("_T")
 
 
-def without_collecting(read: Callable[_P, _T]) -> Callable[_P, _T]:
-    """Return the same function, during which nothing is collected.
+def without_collecting(function: Callable[_P, _T]) -> Callable[_P, _T]:
+    """Disable garbage collection while the decorated function runs.
 
-    It is so for the whole process. Where two threads read, collecting begins again with the first that ends.
+    This affects the whole process. If two threads are parsing, collection resumes when the first
+    one finishes.
     """
 
-    @wraps(read)
-    def reading(*args: _P.args, **kwargs: _P.kwargs) -> _T:
+    @wraps(function)
+    def wrapper(*args: _P.args, **kwargs: _P.kwargs) -> _T:
         gc.disable()
         try:
-            return read(*args, **kwargs)
+            return function(*args, **kwargs)
         finally:
             gc.enable()
 
-    return reading
+    return wrapper

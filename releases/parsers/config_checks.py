@@ -1,4 +1,4 @@
-"""Rules over configuration: Kubernetes objects, Terraform, Dockerfiles."""
+"""Parser for configuration scans of Kubernetes manifests, Terraform code and Dockerfiles."""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -32,98 +32,98 @@ _LISTED: Final = 500
 
 
 class ConfigChecks(Kind):
-    """Facts: passed, failed, warned, skipped, errors, by_severity, failures."""
+    """The `config_checks` evidence kind: results of configuration linters and policy checks."""
 
     kind = "config_checks"
     version = "3"
     title = "Configuration checks"
-    report = "report about the configuration"
+    report = "configuration check report"
     hint = "Configuration: Checkov, Trivy, conftest, kube-linter, kube-score or hadolint"
     facts = {
-        "passed": "rules that held",
-        "failed": "rules that were broken",
+        "passed": "number of passed checks",
+        "failed": "number of failed checks",
         "warned": "warnings",
-        "skipped": "left out on purpose",
-        "errors": "files that could not be read",
-        "by_severity": "failures by severity",
-        "failures": "the first 500",
+        "skipped": "number of skipped checks",
+        "errors": "number of files that could not be parsed",
+        "by_severity": "number of failures by severity",
+        "failures": "the first 500 failures",
     }
-    presets = (Preset("configuration", "The configuration breaks no rule", "evidence.failed == 0"),)
+    presets = (Preset("configuration", "No configuration checks failed", "evidence.failed == 0"),)
     first_facts = COUNTS
-    columns = ("Rule", "What broke it")
+    columns = ("Rule", "Violation")
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether one of the tools writes so."""
         tool = tool_of(look.document)
         return tool is not None and not (tool is trivy.READER and looks_at_packages(look.document))
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return what broke which rule; raise EvidenceRejected for any other report."""
         document = read_json_of_a_tool(stream, limit=min(limit, LARGEST))
         if document == []:
             raise EvidenceRejected(
-                "An empty list does not say whether anything was looked at. Let the tool write SARIF "
-                "(hadolint -f sarif), and send that as evidence of kind sarif."
+                "The report is an empty list, which does not show whether anything was checked. "
+                "Generate SARIF instead (hadolint -f sarif) and upload it as kind sarif."
             )
         tool = tool_of(document)
         if tool is None:
-            raise EvidenceRejected(f"The report is of no tool that is known. {self.hint}.")
-        checked = tool.read(document)
-        failures = checked.failures
+            raise EvidenceRejected(f"The report format is not supported. {self.hint}.")
+        results = tool.read(document)
+        failures = results.failures
         facts: dict[str, Json] = {
-            **{name: checked.counts.get(name, 0) for name in COUNTS if name not in checked.unknown},
-            # Totals that leave out some of what is listed are not believed.
-            "failed": max(checked.counts.get("failed", 0), len(failures)),
-            "by_severity": dict(Counter(each.severity or "unknown" for each in failures)),
+            **{name: results.counts.get(name, 0) for name in COUNTS if name not in results.unknown},
+            # Ignore a total that is lower than the number of listed failures.
+            "failed": max(results.counts.get("failed", 0), len(failures)),
+            "by_severity": dict(Counter(failure.severity or "unknown" for failure in failures)),
             "failures": [
                 {
-                    "rule": clip(each.rule, 100),
-                    "title": clip(each.title, 300),
-                    "severity": each.severity,
-                    "where": clip(each.where, 300),
+                    "rule": clip(failure.rule, 100),
+                    "title": clip(failure.title, 300),
+                    "severity": failure.severity,
+                    "where": clip(failure.where, 300),
                 }
-                for each in failures[:_LISTED]
+                for failure in failures[:_LISTED]
             ],
         }
-        outcome, said = _judged(facts)
-        if checked.says_failed and not facts["failed"]:
-            outcome, said = (
+        outcome, summary = _judged(facts)
+        if results.says_failed and not facts["failed"]:
+            outcome, summary = (
                 EvidenceOutcome.ERROR,
-                "the run failed, but the report lists no failure.",
+                "the run failed, but the report lists no failures.",
             )
         return Parsed(
             outcome,
             facts,
-            f"{tool.name}: {said}",
+            f"{tool.name}: {summary}",
             tool.name,
             tools=(tool.name,),
-            subjects=checked.subjects,
+            subjects=results.subjects,
         )
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
-        """Return the sum."""
         facts = summed_if_known(reports, COUNTS)
         severities = [
-            Parsed(one.outcome, as_mapping(one.facts["by_severity"]), "") for one in reports
+            Parsed(report.outcome, as_mapping(report.facts["by_severity"]), "")
+            for report in reports
         ]
         facts["by_severity"] = summed(
-            severities, {name for one in severities for name in one.facts}
+            severities, {name for report in severities for name in report.facts}
         )
-        failures = [each for one in reports for each in as_list(one.facts["failures"])]
+        failures = [failure for report in reports for failure in as_list(report.facts["failures"])]
         facts["failures"] = failures[:_LISTED]
         return [Parsed(worst(reports), facts, summaries(reports), name_of_all(reports))]
 
     def rows(self, facts: Facts) -> Sequence[Row]:
-        """Return what broke a rule."""
         failures = map(as_mapping, as_list(facts["failures"])[:50])
-        return [Row(str(each["rule"]), f"{each['where']}: {each['title']}") for each in failures]
+        return [
+            Row(str(failure["rule"]), f"{failure['where']}: {failure['title']}")
+            for failure in failures
+        ]
 
 
 def _judged(facts: Facts) -> tuple[EvidenceOutcome, str]:
     if facts["errors"]:
-        return EvidenceOutcome.ERROR, f"{facts['errors']} files could not be read."
-    said = [f"{facts[name]} {name}" for name in COUNTS if facts.get(name)]
+        return EvidenceOutcome.ERROR, f"{facts['errors']} files could not be parsed."
+    parts = [f"{facts[name]} {name}" for name in COUNTS if facts.get(name)]
     if not (facts.get("passed") or facts["failed"] or facts["warned"]):
-        return EvidenceOutcome.INCONCLUSIVE, "no rule was asked about anything."
+        return EvidenceOutcome.INCONCLUSIVE, "no checks ran."
     outcome = EvidenceOutcome.FAIL if facts["failed"] else EvidenceOutcome.PASS
-    return outcome, f"{', '.join(said)}."
+    return outcome, f"{', '.join(parts)}."

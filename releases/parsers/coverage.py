@@ -1,4 +1,4 @@
-"""Test coverage: how much of the code the tests reach, in the formats of seven tools."""
+"""Parser for test coverage reports in seven formats."""
 
 import re
 from collections.abc import Sequence
@@ -20,39 +20,39 @@ from releases.parsers.strict_json import read_json_of_a_tool
 LARGEST: Final = 32 * 1024 * 1024
 _BEGINS: Final = 4096
 _BEFORE_TEXT: Final = b"\xef\xbb\xbf\xff\xfe\0 \t\r\n"
-"""Byte-order marks, white space, and the other half of a character in UTF-16."""
+"""Bytes to skip before the first character: byte order marks, whitespace and UTF-16 padding."""
 _OF_LCOV: Final = re.compile(r"^(TN|SF):", re.MULTILINE)
 
 
 class Coverage(Kind):
-    """Facts: line_percent, lines_covered, lines_total, branch_percent and its counts, files, lowest."""
+    """The `coverage` evidence kind: line and branch coverage."""
 
     kind = "coverage"
     version = "2"
     title = "Test coverage"
-    report = "report about test coverage"
+    report = "coverage report"
     hint = "Coverage: Cobertura, JaCoCo, Clover, lcov, coverage.py, Istanbul or Go"
     facts = {
-        "line_percent": "lines reached, of 100",
-        "lines_covered": "lines reached",
-        "lines_total": "lines that there are",
-        "branch_percent": "branches reached, of 100; absent where none were measured",
-        "branches_covered": "branches reached",
-        "branches_total": "branches that there are",
-        "files": "files with lines",
-        "lowest": "the worst files",
-        "declared_line_percent": "what the report says itself",
+        "line_percent": "percentage of lines covered",
+        "lines_covered": "number of covered lines",
+        "lines_total": "total number of lines",
+        "branch_percent": "percentage of branches covered; absent if branches were not measured",
+        "branches_covered": "number of covered branches",
+        "branches_total": "total number of branches",
+        "files": "number of files with measured lines",
+        "lowest": "the files with the lowest coverage",
+        "declared_line_percent": "line coverage as stated in the report",
     }
     presets = (
         Preset(
             "coverage",
-            "At least {percent} % of the lines are covered",
+            "Line coverage is at least {percent}%",
             "evidence.line_percent >= {percent}",
             {"percent": 80},
         ),
         Preset(
             "coverage-kept",
-            "Coverage did not fall against what runs now",
+            "Coverage is not lower than in the deployed version",
             more={
                 "compare": {
                     "metrics": [
@@ -72,51 +72,49 @@ class Coverage(Kind):
     first_facts = ("line_percent", "branch_percent", "lines_covered", "lines_total", "files")
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether one of its formats begins so."""
-        members = look.members
+        fields = look.members
         return (
             look.root in {"coverage", "report"}
-            or {"files", "totals", "meta"} <= members.keys()
-            or "lines" in as_mapping(members.get("total"))
+            or {"files", "totals", "meta"} <= fields.keys()
+            or "lines" in as_mapping(fields.get("total"))
             or look.begins.startswith("mode:")
             or bool(_OF_LCOV.search(look.begins))
         )
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return the coverage in `stream`; raise EvidenceRejected for any other report."""
         return _parsed(_read(stream, min(limit, LARGEST)))
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
-        """Return one answer over all files. What several runs reached of one file counts once."""
-        if not all(each.ran for each in reports):
+        """Merge the reports. A file that appears in several reports counts once."""
+        if not all(report.ran for report in reports):
             return super().together(reports)
-        measured = Measured.of_all(Measured.unpacked(each.ran) for each in reports)
-        measured.name = name_of_all(reports)
-        return [_parsed(measured)]
+        coverage = Measured.of_all(Measured.unpacked(report.ran) for report in reports)
+        coverage.name = name_of_all(reports)
+        return [_parsed(coverage)]
 
 
-def _parsed(measured: Measured) -> Parsed:
-    facts = measured.facts()
+def _parsed(coverage: Measured) -> Parsed:
+    facts = coverage.facts()
     if "line_percent" not in facts:
-        outcome, said = EvidenceOutcome.INCONCLUSIVE, "The report measured no line."
+        outcome, summary = EvidenceOutcome.INCONCLUSIVE, "The report contains no measured lines."
     else:
         outcome = EvidenceOutcome.PASS
-        said = f"{facts['line_percent']:g} % of {facts['lines_total']} lines"
+        summary = f"{facts['line_percent']:g}% of {facts['lines_total']} lines"
         if "branch_percent" in facts:
-            said += f" and {facts['branch_percent']:g} % of {facts['branches_total']} branches"
-        said += " are covered."
+            summary += f" and {facts['branch_percent']:g}% of {facts['branches_total']} branches"
+        summary += " are covered."
     return Parsed(
-        outcome, facts, said, measured.name, measured.packed(), subjects=list(measured.by_path)
+        outcome, facts, summary, coverage.name, coverage.packed(), subjects=list(coverage.by_path)
     )
 
 
 def _read(stream: BinaryIO, limit: int) -> Measured:
-    """Find out by the first character what it is, then by the first line."""
-    begins = stream.read(_BEGINS).lstrip(_BEFORE_TEXT)
+    """Detect the format from the first character or first line, and parse the report."""
+    head = stream.read(_BEGINS).lstrip(_BEFORE_TEXT)
     stream.seek(0)
-    if begins[:1] == b"<":
+    if head[:1] == b"<":
         return read_xml(stream, limit=limit)
-    if begins[:1] == b"{":
+    if head[:1] == b"{":
         return read_json_report(read_json_of_a_tool(stream, limit=limit))
     text = read_text(stream, limit=limit).lstrip()
     if text.startswith("mode:"):
@@ -124,6 +122,6 @@ def _read(stream: BinaryIO, limit: int) -> Measured:
     if _OF_LCOV.search(text, 0, _BEGINS):
         return read_lcov(text)
     raise EvidenceRejected(
-        "The report is none about coverage that is known: Cobertura, JaCoCo or Clover (XML), lcov, "
-        "coverage.py or Istanbul's coverage-summary.json (JSON), or a cover profile of Go."
+        "The coverage format is not supported. Upload Cobertura, JaCoCo or Clover XML, lcov, "
+        "coverage.py JSON, Istanbul's coverage-summary.json, or a Go cover profile."
     )

@@ -1,7 +1,8 @@
-"""Coverage in JSON: coverage.py's report and Istanbul's summary.
+"""Readers for JSON coverage reports from coverage.py and Istanbul.
 
-Only counts are read: coverage.py's `percent_covered` mixes lines and branches and is 100 for no statement
-(`jsonreport.py`), and Istanbul's `pct` may be the word Unknown (`istanbul-lib-coverage`).
+Only counts are read. coverage.py's `percent_covered` mixes lines and branches and is 100 when there
+are no statements (`jsonreport.py`). Istanbul's `pct` can be the string "Unknown"
+(`istanbul-lib-coverage`).
 """
 
 from collections.abc import Mapping
@@ -16,34 +17,34 @@ _OF_COVERAGE_PY: Final = ("num_statements", "covered_lines", "num_branches", "co
 
 
 def read_json_report(document: Json) -> Measured:
-    """Return what the report measured; raise EvidenceRejected for any other JSON."""
+    """Parse a JSON coverage report. Raise EvidenceRejected for any other JSON."""
     if isinstance(document, Mapping):
         if "files" in document and "totals" in document:
             return _coverage_py(document)
         if "lines" in as_mapping(document.get("total")):
             return _istanbul(document)
-        if any("statementMap" in as_mapping(each) for each in document.values()):
+        if any("statementMap" in as_mapping(entry) for entry in document.values()):
             raise EvidenceRejected(
-                "This is Istanbul's raw data. Let it write coverage-summary.json (reporter json-summary) "
-                "and send that."
+                "The file contains raw Istanbul data. Use the json-summary reporter and upload "
+                "coverage-summary.json."
             )
     raise EvidenceRejected(
-        "The report is JSON, but neither coverage.py's nor Istanbul's coverage-summary.json."
+        "The JSON file is not a coverage.py report or an Istanbul coverage-summary.json."
     )
 
 
 def _coverage_py(document: Mapping[str, Json]) -> Measured:
     files = {
-        name: _counts(as_mapping(as_mapping(each).get("summary")), _OF_COVERAGE_PY)
-        for name, each in as_mapping(document["files"]).items()
+        name: _counts(as_mapping(as_mapping(entry).get("summary")), _OF_COVERAGE_PY)
+        for name, entry in as_mapping(document["files"]).items()
     }
     return Measured(files, _counts(as_mapping(document["totals"]), _OF_COVERAGE_PY))
 
 
 def _istanbul(document: Mapping[str, Json]) -> Measured:
-    counts = {name: _of_summary(as_mapping(each)) for name, each in document.items()}
+    counts = {name: _of_summary(as_mapping(entry)) for name, entry in document.items()}
     return Measured(
-        {name: each for name, each in counts.items() if name != "total"}, counts["total"]
+        {name: entry for name, entry in counts.items() if name != "total"}, counts["total"]
     )
 
 
@@ -61,5 +62,5 @@ def _counts(summary: Mapping[str, Json], names: tuple[str, ...]) -> Counts:
 def _number(summary: Mapping[str, Json], name: str) -> int:
     value = summary.get(name, 0)
     if isinstance(value, bool) or not isinstance(value, int) or value < 0:
-        raise EvidenceRejected(f"{name} is no count in this report.")
+        raise EvidenceRejected(f"The report's {name} field must be a non-negative integer.")
     return value

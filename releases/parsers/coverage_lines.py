@@ -1,4 +1,4 @@
-"""Lines and branches of files, as reports list them: often twice, and in pieces."""
+"""Counts covered lines and branches per file. Reports often list them repeatedly or in parts."""
 
 from collections import defaultdict
 from typing import Final
@@ -11,24 +11,27 @@ _LONGEST_NUMBER: Final = 30
 
 
 class Lines:
-    """What was reached of each file. A line that is named again counts once, reached if it ever was."""
+    """Line and branch coverage per file.
+
+    A line that is listed several times counts once, and is covered if any entry has a hit.
+    """
 
     def __init__(self) -> None:
         self._lines: defaultdict[str, dict[str, bool]] = defaultdict(dict)
         self._branches: defaultdict[str, dict[str, tuple[int, int]]] = defaultdict(dict)
 
     def line(self, file: str, number: str, *, hits: int) -> None:
-        """Count a line."""
+        """Record a line and its hit count."""
         lines = self._lines[file]
         lines[number] = lines.get(number, False) or hits > 0
 
-    def branch(self, file: str, where: str, covered: int, total: int) -> None:
-        """Count the branches at a place."""
-        before = self._branches[file].get(where, (0, 0))
-        self._branches[file][where] = (max(covered, before[0]), max(total, before[1]))
+    def branch(self, file: str, location: str, covered: int, total: int) -> None:
+        """Record the branch counts at a location."""
+        previous = self._branches[file].get(location, (0, 0))
+        self._branches[file][location] = (max(covered, previous[0]), max(total, previous[1]))
 
     def counts(self) -> dict[str, Counts]:
-        """Return the counts of each file."""
+        """Return the coverage counts by file."""
         return {
             file: Counts(
                 len(lines),
@@ -40,18 +43,18 @@ class Lines:
         }
 
 
-def count(text: str | None, what: str, about: str = "") -> int:
-    """Return a count; below 0, as broken data of gcov has it, is 0.
+def count(text: str | None, label: str, subject: str = "") -> int:
+    """Parse a count. Negative values, which corrupt gcov data contains, become 0.
 
     Args:
-        what: what is counted, for the sentence; ``{}`` stands for what it is about.
+        label: name of the count in the error message. ``{}`` is replaced with `subject`.
 
     Raises:
-        EvidenceRejected: it is no whole number.
+        EvidenceRejected: the text is not an integer.
     """
-    written = (text or "").strip()
-    digits = written.removeprefix("-")
+    stripped = (text or "").strip()
+    digits = stripped.removeprefix("-")
     if len(digits) > _LONGEST_NUMBER or not (digits.isascii() and digits.isdecimal()):
-        said = what.replace("{}", clip(about, 100) or "a file")
-        raise EvidenceRejected(f"{said} is {clip(written, 40) or 'missing'}, which is no count.")
-    return 0 if written.startswith("-") else int(digits)
+        name = label.replace("{}", clip(subject, 100) or "a file")
+        raise EvidenceRejected(f"{name} is {clip(stripped, 40) or 'missing'}. Expected an integer.")
+    return 0 if stripped.startswith("-") else int(digits)

@@ -1,4 +1,4 @@
-"""What a report about coverage measured: counts for each file, and nothing that a tool worked out itself."""
+"""Format-independent coverage data. Percentages are computed from counts, never taken from the tool."""
 
 import zlib
 from collections.abc import Iterable, Mapping
@@ -12,13 +12,13 @@ from releases.parsers.bounded_read import clip
 
 _LISTED: Final = 50
 _WORTH_LISTING: Final = 10
-"""Lines that a file needs before its share says anything."""
+"""Files with fewer lines are left out of the lowest-coverage list."""
 _LONGEST_FILE_NAME: Final = 200
 
 
 @dataclass(frozen=True, slots=True)
 class Counts:
-    """Lines and branches that were reached, out of those that there are."""
+    """Total and covered numbers of lines and branches."""
 
     lines: int = 0
     lines_covered: int = 0
@@ -34,7 +34,7 @@ class Counts:
         )
 
     def at_least(self, other: "Counts") -> "Counts":
-        """Return what two runs over the same file reached at least, since they may have reached the same."""
+        """Return the higher of each count. Two runs may cover the same lines, so they cannot be added."""
         return Counts(
             max(self.lines, other.lines),
             max(self.lines_covered, other.lines_covered),
@@ -48,14 +48,14 @@ _ByName: TypeAlias = dict[str, Counts]
 
 @dataclass(slots=True)
 class Measured:
-    """One report.
+    """The contents of one coverage report.
 
     Attributes:
-        files: the counts of each file.
-        totals: of all of it, for formats whose files do not hold everything.
-        declared_percent: what the report itself says of its lines; shown, never believed.
-        name: what the report calls itself.
-        root: the folder that the file names are relative to, where the report names one.
+        files: counts by file name.
+        totals: overall counts, for formats whose per-file data is incomplete.
+        declared_percent: line coverage as stated in the report. For display only.
+        name: the report's own name.
+        root: the directory that file names are relative to, if the report specifies one.
     """
 
     files: _ByName = field(default_factory=dict)
@@ -66,22 +66,22 @@ class Measured:
 
     @property
     def by_path(self) -> _ByName:
-        """The counts by root and file name: every package has an `__init__.py` of its own."""
+        """The counts by full path. File names such as `__init__.py` are not unique across roots."""
         prefix = f"{self.root}/" if self.root else ""
         return {f"{prefix}{name}": counts for name, counts in self.files.items()}
 
     @property
     def counts(self) -> Counts:
-        """The counts of all files together."""
+        """The counts for all files combined."""
         return self.totals or sum(self.files.values(), Counts())
 
     def facts(self) -> dict[str, Json]:
-        """Return what gates read. A share is there only where there is something to have a share of."""
+        """Return the facts for gates. A percentage is omitted if its total is 0."""
         counts = self.counts
         facts: dict[str, Json] = {
             "lines_covered": counts.lines_covered,
             "lines_total": counts.lines,
-            "files": sum(1 for each in self.files.values() if each.lines),
+            "files": sum(1 for file in self.files.values() if file.lines),
             "lowest": _lowest(self.files),
         }
         if counts.lines:
@@ -95,23 +95,23 @@ class Measured:
         return facts
 
     def packed(self) -> bytes:
-        """Return the counts of the files in few bytes."""
+        """Serialize the per-file counts as compressed JSON."""
         files = self.by_path or {self.name or "all of it": self.counts}
         rows = {
-            name: [each.lines, each.lines_covered, each.branches, each.branches_covered]
-            for name, each in files.items()
+            name: [counts.lines, counts.lines_covered, counts.branches, counts.branches_covered]
+            for name, counts in files.items()
         }
         return zlib.compress(orjson.dumps(rows))
 
     @classmethod
-    def unpacked(cls, packed: bytes) -> "Measured":
-        """Return what `packed` wrote."""
-        rows = orjson.loads(zlib.decompress(packed)) if packed else {}
+    def unpacked(cls, data: bytes) -> "Measured":
+        """Load counts that `serialize` produced."""
+        rows = orjson.loads(zlib.decompress(data)) if data else {}
         return cls({name: Counts(*row) for name, row in rows.items()})
 
     @classmethod
     def of_all(cls, reports: Iterable["Measured"]) -> "Measured":
-        """Return several reports as one; of a file that several speak of, the best counts and no sum."""
+        """Merge reports. A file that appears in several of them gets the highest counts, not the sum."""
         files: _ByName = {}
         for report in reports:
             for name, counts in report.files.items():
@@ -119,19 +119,21 @@ class Measured:
         return cls(files)
 
 
-def percent(part: int, whole: int) -> float:
-    """Return the share with two places, rounded down: 79.996 is not 80."""
-    return part * 10_000 // whole / 100
+def percent(part: int, total: int) -> float:
+    """Return a percentage rounded down to two decimals, so that 79.996 does not become 80."""
+    return part * 10_000 // total / 100
 
 
 def _lowest(files: Mapping[str, Counts]) -> list[Json]:
-    worth = [(name, each) for name, each in files.items() if each.lines >= _WORTH_LISTING]
-    worth.sort(key=lambda one: (one[1].lines_covered / one[1].lines, one[0]))
+    candidates = [
+        (name, counts) for name, counts in files.items() if counts.lines >= _WORTH_LISTING
+    ]
+    candidates.sort(key=lambda item: (item[1].lines_covered / item[1].lines, item[0]))
     return [
         {
             "file": clip(name, _LONGEST_FILE_NAME),
-            "line_percent": percent(each.lines_covered, each.lines),
-            "lines_total": each.lines,
+            "line_percent": percent(counts.lines_covered, counts.lines),
+            "lines_total": counts.lines,
         }
-        for name, each in worth[:_LISTED]
+        for name, counts in candidates[:_LISTED]
     ]

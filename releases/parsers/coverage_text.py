@@ -1,6 +1,6 @@
-"""Coverage as lines of text: lcov's tracefiles and Go's cover profiles.
+"""Readers for line-based coverage formats: lcov tracefiles and Go cover profiles.
 
-Their forms are those of `geninfo(1)` ("FILES") and of Go's `cmd/cover` and `golang.org/x/tools/cover`.
+Sources: `geninfo(1)` ("FILES"), Go's `cmd/cover` and `golang.org/x/tools/cover`.
 """
 
 import re
@@ -16,7 +16,7 @@ _NEVER: Final = "-"
 
 
 def read_lcov(text: str) -> Measured:
-    """Return what a tracefile measured; a file may come back in a record for each test."""
+    """Parse an lcov tracefile. A source file can have one record per test."""
     lines = Lines()
     file = ""
     for line in text.splitlines():
@@ -26,39 +26,39 @@ def read_lcov(text: str) -> Measured:
         elif name == "DA":
             number, _, hits = rest.partition(",")
             hits = hits.partition(",")[0]  # a checksum may follow
-            lines.line(file, number, hits=count(hits, "How often line {} ran", number))
+            lines.line(file, number, hits=count(hits, "The hit count of line {}", number))
         elif name == "BRDA":
             _branch(lines, file, rest)
     return Measured(lines.counts())
 
 
 def _branch(lines: Lines, file: str, rest: str) -> None:
-    """Count a branch: its name is a text that may hold commas, its block begins with letters.
+    """Record a BRDA entry. The branch name can contain commas.
 
-    One of them is U, for what cannot be reached.
+    The block number can be prefixed with letters; U marks an unreachable branch, which is skipped.
     """
-    where, _, taken = rest.rpartition(",")
-    block = where.partition(",")[2].partition(",")[0]
+    location, _, taken = rest.rpartition(",")
+    block = location.partition(",")[2].partition(",")[0]
     if "U" in block.rstrip("0123456789"):
         return
-    is_covered = taken != _NEVER and count(taken, "How often a branch was taken") > 0
-    lines.branch(file, where, int(is_covered), 1)
+    is_covered = taken != _NEVER and count(taken, "A branch's hit count") > 0
+    lines.branch(file, location, int(is_covered), 1)
 
 
 def read_go(text: str) -> Measured:
-    """Return what a profile measured; Go counts statements, and a block once for each test package."""
+    """Parse a Go cover profile. Go counts statements and repeats a block for each test package."""
     blocks: dict[tuple[str, str], tuple[int, bool]] = {}
     for number, line in enumerate(text.splitlines(), start=1):
-        if not line.strip() or line.startswith("mode:"):  # also in the middle of joined profiles
+        if not line.strip() or line.startswith("mode:"):  # repeated in concatenated profiles
             continue
-        found = _BLOCK.fullmatch(line.strip())
-        if found is None:
+        match = _BLOCK.fullmatch(line.strip())
+        if match is None:
             raise EvidenceRejected(
-                f"Line {number} is no block of a cover profile: {clip(line, 80)}."
+                f"Line {number} of the Go cover profile is invalid: {clip(line, 80)}."
             )
-        place = (found[1], found[2])
-        _, before = blocks.get(place, (0, False))
-        blocks[place] = (int(found[3]), before or int(found[4]) > 0)
+        key = (match[1], match[2])
+        _, was_covered = blocks.get(key, (0, False))
+        blocks[key] = (int(match[3]), was_covered or int(match[4]) > 0)
     files: dict[str, Counts] = {}
     for (file, _), (statements, is_covered) in blocks.items():
         counts = Counts(statements, statements if is_covered else 0)

@@ -1,7 +1,7 @@
-"""Coverage in XML: Cobertura, Clover and JaCoCo.
+"""Readers for XML coverage reports: Cobertura, Clover and JaCoCo.
 
-What their writers do differently was read in coverage.py (`xmlreport.py`), Istanbul (`istanbul-reports`),
-JaCoCo (`report.dtd`) and OpenClover; totals are believed only where a report has nothing better.
+Totals are used only if the report has no better data. Sources: coverage.py (`xmlreport.py`),
+Istanbul (`istanbul-reports`), JaCoCo (`report.dtd`) and OpenClover.
 """
 
 import re
@@ -23,30 +23,30 @@ _SOURCE: Final = ["sources", "source"]
 _SOURCE_DEPTH: Final = 3
 _MAX_PATH: Final = 1000
 
-_HITS: Final = "How often a line of {} ran"
+_HITS: Final = "The hit count of a line in {}"
 
-#: Pester names its reports after the moment they were made, and a name is for what is run again.
+# Pester adds a timestamp to the report name. It is removed so that a rerun has the same name.
 _MADE_AT: Final = re.compile(r"\s*\(\d\d/\d\d/\d{4} [\d:]+\)$")
 
 
 class _Reader(Protocol):
-    """Reads one format, told of each element with the names of those around it."""
+    """Event handler for one format. `path` lists the element's ancestors and its own name."""
 
     def start(self, path: list[str], attributes: _Attributes) -> None: ...
 
     def end(self, path: list[str]) -> None: ...
 
-    def measured(self) -> Measured: ...
+    def get_coverage(self) -> Measured: ...
 
 
 class _Cobertura:
-    """Lines stand below each class, and once more below its methods; some writers have only the latter."""
+    """Reads Cobertura. Lines appear under each class and again, or only, under its methods."""
 
     def __init__(self, root: _Attributes) -> None:
         self._lines = Lines()
         self._file = ""
-        self._of_class: list[_Attributes] = []
-        self._of_methods: list[_Attributes] = []
+        self._class_lines: list[_Attributes] = []
+        self._method_lines: list[_Attributes] = []
         self._root = root
 
     def start(self, path: list[str], attributes: _Attributes) -> None:
@@ -54,23 +54,23 @@ class _Cobertura:
             self._file = (attributes.get("filename") or attributes.get("name", "")).replace(
                 "\\", "/"
             )
-            self._of_class, self._of_methods = [], []
+            self._class_lines, self._method_lines = [], []
         elif path[-1] == "line":
-            (self._of_methods if "method" in path else self._of_class).append(attributes)
+            (self._method_lines if "method" in path else self._class_lines).append(attributes)
 
     def end(self, path: list[str]) -> None:
         if path[-1] != "class":
             return
-        for line in self._of_class or self._of_methods:
+        for line in self._class_lines or self._method_lines:
             number = line.get("number", "")
             self._lines.line(self._file, number, hits=count(line.get("hits"), _HITS, self._file))
-            if found := _OF_BRANCHES.search(line.get("condition-coverage", "")):
-                self._lines.branch(self._file, number, int(found[1]), int(found[2]))
+            if match := _OF_BRANCHES.search(line.get("condition-coverage", "")):
+                self._lines.branch(self._file, number, int(match[1]), int(match[2]))
 
-    def measured(self) -> Measured:
+    def get_coverage(self) -> Measured:
         files = self._lines.counts()
         declared = _share(self._root) if "lines-valid" in self._root else None
-        # A rate without a total is none: coverage.py writes 1 where no line was measured.
+        # Ignore a rate without a total: coverage.py writes 1 when no lines were measured.
         return Measured(files, None if files else self._totals(), declared_percent=declared)
 
     def _totals(self) -> Counts:
@@ -79,7 +79,7 @@ class _Cobertura:
 
 
 class _Clover:
-    """The metrics of each file; its lines where it has none. What tests cover of themselves is left out."""
+    """Reads Clover from file metrics, or from lines if a file has none. Test code is excluded."""
 
     def __init__(self, _root: _Attributes) -> None:
         self._file = ""
@@ -102,14 +102,14 @@ class _Clover:
                 self._lines.line(self._file, attributes.get("num", ""), hits=hits)
 
     def end(self, path: list[str]) -> None:
-        """Everything is said at the beginning of an element."""
+        """Do nothing: all data is in the start tag."""
 
-    def measured(self) -> Measured:
+    def get_coverage(self) -> Measured:
         return Measured({**self._lines.counts(), **self._files}, self._totals)
 
 
 class _JaCoCo:
-    """The counters right below the report; every level below has its own, which say the same again."""
+    """Reads JaCoCo from report and source file counters. The other levels repeat the same data."""
 
     def __init__(self, root: _Attributes) -> None:
         self._name = _MADE_AT.sub("", root.get("name", ""))
@@ -130,15 +130,15 @@ class _JaCoCo:
                 self._totals |= _counter(attributes)
 
     def end(self, path: list[str]) -> None:
-        """Everything is said at the beginning of an element."""
+        """Do nothing: all data is in the start tag."""
 
-    def measured(self) -> Measured:
+    def get_coverage(self) -> Measured:
         files = {name: _jacocos(counters) for name, counters in self._files.items()}
         return Measured(files, _jacocos(self._totals) if self._totals else None, name=self._name)
 
 
 class _Document:
-    """Finds out by the root which format it is, and passes the elements on."""
+    """Selects a reader based on the root element and forwards parser events to it."""
 
     def __init__(self) -> None:
         self._path: list[str] = []
@@ -160,12 +160,12 @@ class _Document:
         self._path.pop()
 
     def data(self, text: str) -> None:
-        """Collect Cobertura's source folders; everything else is in attributes."""
+        """Collect Cobertura's source directories. All other data is in attributes."""
         if len(self._path) == _SOURCE_DEPTH and self._path[1:] == _SOURCE:
             self._sources[-1] = (self._sources[-1] + text)[:_MAX_PATH]
 
-    def measured(self) -> Measured:
-        measured = self._reader.measured() if self._reader else Measured()
+    def get_coverage(self) -> Measured:
+        measured = self._reader.get_coverage() if self._reader else Measured()
         measured.root = ",".join(sorted(set(filter(None, map(path_tail, self._sources)))))[
             :_MAX_PATH
         ]
@@ -173,31 +173,31 @@ class _Document:
 
 
 def read_xml(stream: BinaryIO, *, limit: int) -> Measured:
-    """Return what a report in XML measured; raise EvidenceRejected for any other XML."""
+    """Parse an XML coverage report. Raise EvidenceRejected for any other XML."""
     document = _Document()
     feed_xml(stream, document, limit=limit, names_document_type=True)
-    return document.measured()
+    return document.get_coverage()
 
 
 def _reader_of(root: str, attributes: _Attributes) -> _Reader:
     if root == "coverage":
         is_clover = "clover" in attributes or "generated" in attributes
-        made: Callable[[_Attributes], _Reader] = _Clover if is_clover else _Cobertura
-        return made(attributes)
+        reader_class: Callable[[_Attributes], _Reader] = _Clover if is_clover else _Cobertura
+        return reader_class(attributes)
     if root == "report":
         return _JaCoCo(attributes)
     raise EvidenceRejected(
-        f"The report's outermost element is {clip(root, 60)}; reports about coverage begin with "
-        "coverage (Cobertura, Clover) or report (JaCoCo)."
+        f"The report's root element is {clip(root, 60)}. Expected coverage (Cobertura, Clover) or "
+        "report (JaCoCo)."
     )
 
 
 def _share(root: _Attributes) -> float | None:
     try:
-        share = float(root.get("line-rate", "")) * 100
+        percentage = float(root.get("line-rate", "")) * 100
     except ValueError:
         return None
-    return share if 0 <= share <= 100 else None  # noqa: PLR2004 -- per cent
+    return percentage if 0 <= percentage <= 100 else None  # noqa: PLR2004 -- per cent
 
 
 def _clovers(metrics: _Attributes) -> Counts:

@@ -1,7 +1,8 @@
-"""Kinds of evidence that an administrator makes on a page: a definition instead of code.
+"""Custom evidence kinds, which an administrator defines in JSON instead of code.
 
-Facts are found by JSON Pointers (RFC 6901) and three verbs, which take one walk over the report however long
-it is. In XML every element is an object: its attributes are `@name`, its text is `#`, its children are lists.
+Facts are extracted with JSON Pointers (RFC 6901) and three operators (`at`, `count`, `sum`), each
+of which needs one pass over the report. An XML element becomes an object with attributes as
+`@name`, text as `#` and children as lists.
 """
 
 import math
@@ -28,7 +29,7 @@ SCHEMA: Final = "gatehouse.kind/v1"
 LARGEST: Final = 16 * 1024 * 1024
 _MOST_FACTS: Final = 100
 _MOST_CHECKED: Final = 5_000
-"""Entries of lists that are held against the schema: a hundred thousand would take seconds."""
+"""Number of list items validated against the schema. Validating 100,000 would take seconds."""
 _MEMBERS: Final = frozenset(
     {"schema", "name", "title", "help", "recognise", "report", "facts", "inconclusive", "fail"}
 )
@@ -39,14 +40,14 @@ _TYPES: Final[Mapping[str, tuple[type, ...]]] = {
     "boolean": (bool,),
 }
 _BOUNDS: Final = ("equals", "above", "below")
-#: They take minutes on hostile input, or read other addresses.
+# These keywords can take minutes on malicious input or fetch other URLs.
 _FORBIDDEN: Final = frozenset({"pattern", "patternProperties", "format", "$ref", "$dynamicRef"})
 _NAME: Final = re.compile(r"[a-z][a-z0-9_]{1,38}")
 _MISSING: Final = object()
 
 
 class NoDefinition(ValueError):
-    """A definition that is none; the message is a sentence."""
+    """The kind's definition is invalid. The message is shown to the user."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,67 +59,67 @@ class _Fact:
     is_optional: bool = False
 
     def find(self, document: Json) -> Any:
-        found = _resolve(document, self.pointer)
+        value = _resolve(document, self.pointer)
         if self.verb == "at":
-            return found
-        # What was left out because it is empty, and what is not there at all, look the same.
-        chosen = [each for each in as_list(cast("Json", found)) if self._fits(each)]
-        if found is _MISSING:
+            return value
+        # A list that the tool omitted because it was empty cannot be told apart from a missing one.
+        matching = [item for item in as_list(cast("Json", value)) if self._fits(item)]
+        if value is _MISSING:
             return _MISSING
         if self.verb == "count":
-            return len(chosen)
-        return sum(each for each in chosen if _is_of("number", each) or isinstance(each, float))
+            return len(matching)
+        return sum(item for item in matching if _is_of("number", item) or isinstance(item, float))
 
-    def _fits(self, each: Json) -> bool:
-        return all(_resolve(each, path) in wanted for path, wanted in self.where.items())
+    def _fits(self, item: Json) -> bool:
+        return all(_resolve(item, path) in allowed for path, allowed in self.where.items())
 
 
 class Custom(Kind):
-    """A kind by its definition."""
+    """An evidence kind built from a JSON definition."""
 
     def __init__(self, definition: Json, version: int = 1) -> None:
-        """Take the definition.
+        """Validate and load the definition.
 
         Raises:
-            NoDefinition: it is none, with what is wrong.
+            InvalidKindDefinition: the definition is invalid.
         """
-        said = _checked(definition)
-        self.kind = str(said["name"])
+        spec = _checked(definition)
+        self.kind = str(spec["name"])
         self.version = str(version)
-        self.title = str(said["title"])
+        self.title = str(spec["title"])
         self.report = f"{self.title} report"
-        self.hint = f"{self.title}: {said.get('help') or 'made here'}"
+        self.hint = f"{self.title}: {spec.get('help') or 'custom kind'}"
         self._facts = {
-            name: _fact(name, as_mapping(each)) for name, each in as_mapping(said["facts"]).items()
+            name: _fact(name, as_mapping(item)) for name, item in as_mapping(spec["facts"]).items()
         }
-        # Class attributes of built-in kinds; here they are data.
-        self.facts = {name: f"{each.verb} {each.pointer}" for name, each in self._facts.items()}  # type: ignore[misc]  # as said above
-        self.first_facts = tuple(self._facts)  # type: ignore[misc]  # as said above
-        self._recognise = [str(each) for each in as_list(said.get("recognise"))]
-        self._inconclusive = _condition("inconclusive", said["inconclusive"], self._facts)
-        self._fail = _condition("fail", said.get("fail", False), self._facts)
-        self._schema = _schema(said.get("report"))
+        # Built-in kinds set these on the class. Custom kinds set them per instance.
+        self.facts = {name: f"{item.verb} {item.pointer}" for name, item in self._facts.items()}  # type: ignore[misc]  # set per instance
+        self.first_facts = tuple(self._facts)  # type: ignore[misc]  # set per instance
+        self._recognise = [str(item) for item in as_list(spec.get("recognise"))]
+        self._inconclusive = _condition("inconclusive", spec["inconclusive"], self._facts)
+        self._fail = _condition("fail", spec.get("fail", False), self._facts)
+        self._schema = _schema(spec.get("report"))
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether everything is there by which it is to be recognised."""
+        """Return whether every pointer in the definition's `recognise` list resolves."""
         return bool(self._recognise) and all(
-            _resolve(look.document, each) is not _MISSING for each in self._recognise
+            _resolve(look.document, item) is not _MISSING for item in self._recognise
         )
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return the facts that the definition names; refuse a report that lacks one."""
+        """Extract the defined facts. Reject a report that lacks a required one."""
         document = read_document(stream, limit=min(limit, LARGEST), from_xml=_AnyRoot())
         if self._schema is not None:
-            wrong = next(iter(self._schema.iter_errors(_cut(document, [_MOST_CHECKED]))), None)
-            if wrong is not None:
-                raise EvidenceRejected(f"{wrong.json_path}: {clip(wrong.message, 200)}.")
+            error = next(iter(self._schema.iter_errors(_cut(document, [_MOST_CHECKED]))), None)
+            if error is not None:
+                raise EvidenceRejected(f"{error.json_path}: {clip(error.message, 200)}.")
         facts = dict(self._read(document))
         if _holds(self._inconclusive, facts):
             outcome = EvidenceOutcome.INCONCLUSIVE
         else:
             outcome = EvidenceOutcome.FAIL if _holds(self._fail, facts) else EvidenceOutcome.PASS
-        said = ", ".join(f"{name.replace('_', ' ')} {value}" for name, value in facts.items())
-        return Parsed(outcome, facts, clip(f"{self.title}: {said or 'no fact'}.", 400))
+        summary = ", ".join(f"{name.replace('_', ' ')} {value}" for name, value in facts.items())
+        return Parsed(outcome, facts, clip(f"{self.title}: {summary or 'no facts'}.", 400))
 
     def _read(self, document: Json) -> Iterator[tuple[str, Json]]:
         for name, fact in self._facts.items():
@@ -127,23 +128,25 @@ class Custom(Kind):
                 if fact.is_optional:
                     continue
                 raise EvidenceRejected(
-                    f"The report has no {fact.pointer}, which is its fact {name}."
+                    f"The report has no value at {fact.pointer}, which the fact {name} requires."
                 )
             if not _is_of(fact.type, value):
-                raise EvidenceRejected(f"{fact.pointer} is no {fact.type}, as its fact {name} is.")
+                raise EvidenceRejected(
+                    f"The value at {fact.pointer} must be of type {fact.type} for the fact {name}."
+                )
             yield name, clip(value, 1000) if isinstance(value, str) else cast("Json", value)
 
 
-def _is_of(wanted: str, value: object) -> bool:
+def _is_of(type_name: str, value: object) -> bool:
     if isinstance(value, bool):
-        return wanted == "boolean"
+        return type_name == "boolean"
     if isinstance(value, float) and not math.isfinite(value):
-        return False  # tools in Python write NaN, which is no number here nor in the database
-    return isinstance(value, _TYPES[wanted])
+        return False  # Python tools write NaN, which the database cannot store
+    return isinstance(value, _TYPES[type_name])
 
 
 class _AnyRoot(Mapping[str, Any]):
-    """Takes XML whatever its outermost element is called."""
+    """Maps every XML root element name to the generic converter."""
 
     def __getitem__(self, name: str) -> Any:
         return _as_json
@@ -159,102 +162,115 @@ class _AnyRoot(Mapping[str, Any]):
 
 
 def _as_json(element: Element) -> Json:
-    found: dict[str, Any] = {f"@{name}": value for name, value in element.attributes.items()}
+    result: dict[str, Any] = {f"@{name}": value for name, value in element.attributes.items()}
     if text := element.text.strip():
-        found["#"] = text
+        result["#"] = text
     for child in element.children:
-        found.setdefault(child.name, []).append(_as_json(child))
-    return found
+        result.setdefault(child.name, []).append(_as_json(child))
+    return result
 
 
 def _resolve(document: Any, pointer: str) -> Any:
-    """Return what the pointer means; `_MISSING` where there is nothing."""
-    found = document
+    """Return the value at a JSON Pointer, or `_MISSING` if there is none."""
+    value = document
     for part in pointer.split("/")[1:]:
         name = part.replace("~1", "/").replace("~0", "~")
-        if isinstance(found, Mapping) and name in found:
-            found = found[name]
-        elif isinstance(found, list) and name.isdecimal() and int(name[:9]) < len(found):
-            found = found[int(name[:9])]
+        if isinstance(value, Mapping) and name in value:
+            value = value[name]
+        elif isinstance(value, list) and name.isdecimal() and int(name[:9]) < len(value):
+            value = value[int(name[:9])]
         else:
             return _MISSING
-    return found
+    return value
 
 
-def _cut(value: Any, left: list[int]) -> Any:
-    """Return the document with no more entries in lists than are left."""
+def _cut(value: Any, budget: list[int]) -> Any:
+    """Return a copy of the document that has at most `budget[0]` list items in total."""
     if isinstance(value, Mapping):
-        return {name: _cut(each, left) for name, each in value.items()}
+        return {name: _cut(item, budget) for name, item in value.items()}
     if not isinstance(value, list):
         return value
-    kept = []
-    for each in value:
-        if left[0] <= 0:
+    items = []
+    for item in value:
+        if budget[0] <= 0:
             break
-        left[0] -= 1
-        kept.append(_cut(each, left))
-    return kept
+        budget[0] -= 1
+        items.append(_cut(item, budget))
+    return items
 
 
 def _checked(definition: Json) -> Facts:
-    said = as_mapping(definition)
-    if said.get("schema") != SCHEMA:
-        raise NoDefinition(f'A kind is a JSON object with "schema": "{SCHEMA}".')
-    if unknown := said.keys() - _MEMBERS:
-        raise NoDefinition(f"{', '.join(sorted(unknown))[:100]} is not known here.")
-    name, title = said.get("name"), said.get("title")
+    spec = as_mapping(definition)
+    if spec.get("schema") != SCHEMA:
+        raise NoDefinition(f'The definition must be a JSON object with "schema": "{SCHEMA}".')
+    if unknown := spec.keys() - _MEMBERS:
+        raise NoDefinition(f"Unknown fields in the definition: {', '.join(sorted(unknown))[:100]}.")
+    name, title = spec.get("name"), spec.get("title")
     if not isinstance(name, str) or not _NAME.fullmatch(name):
-        raise NoDefinition("name: lower-case letters, digits and underscores, at most 39.")
+        raise NoDefinition(
+            "name: use 2 to 39 lowercase letters, digits or underscores, starting with a letter."
+        )
     if not isinstance(title, str) or not 0 < len(title) <= 60:  # noqa: PLR2004 -- a heading
-        raise NoDefinition("title: what people call it, at most 60 characters.")
-    facts = as_mapping(said.get("facts"))
+        raise NoDefinition("title: enter a display name of at most 60 characters.")
+    facts = as_mapping(spec.get("facts"))
     if not 0 < len(facts) <= _MOST_FACTS:
-        raise NoDefinition(f"facts: at least one, at most {_MOST_FACTS}.")
-    if "inconclusive" not in said:
+        raise NoDefinition(f"facts: define between 1 and {_MOST_FACTS} facts.")
+    if "inconclusive" not in spec:
         raise NoDefinition(
-            'inconclusive: say what a report looks like in which nothing was measured, such as {"hosts": '
-            '{"equals": 0}}; false if there is no such thing.'
+            "inconclusive: specify the condition for a report that measured nothing, such as "
+            '{"hosts": {"equals": 0}}, or false if there is none.'
         )
-    return said
+    return spec
 
 
-def _fact(name: str, said: Facts) -> _Fact:
-    verbs = [verb for verb in _VERBS if verb in said]
-    if not _NAME.fullmatch(name) or len(verbs) != 1:
+def _fact(name: str, spec: Facts) -> _Fact:
+    operators = [operator for operator in _VERBS if operator in spec]
+    if not _NAME.fullmatch(name) or len(operators) != 1:
         raise NoDefinition(
-            f"facts.{name[:40]}: a name in lower case, with one of {', '.join(_VERBS)}."
+            f"facts.{name[:40]}: use a lowercase name and exactly one of {', '.join(_VERBS)}."
         )
-    pointer, kind = said[verbs[0]], said.get("type", "number")
+    pointer, kind = spec[operators[0]], spec.get("type", "number")
     if not isinstance(pointer, str) or not pointer.startswith("/"):
-        raise NoDefinition(f"facts.{name}: {verbs[0]} is a path such as /findings.")
-    if kind not in _TYPES or (kind != "number" and verbs[0] != "at"):
-        raise NoDefinition(f"facts.{name}: its type is number, or for at also text or boolean.")
-    where = {path: as_list(wanted) for path, wanted in as_mapping(said.get("where")).items()}
-    if any(not path.startswith("/") or not wanted for path, wanted in where.items()):
-        raise NoDefinition(f'facts.{name}: where is such as {{"/severity": ["critical"]}}.')
-    return _Fact(verbs[0], pointer, str(kind), where, said.get("optional") is True)
+        raise NoDefinition(
+            f"facts.{name}: {operators[0]} must be a JSON Pointer such as /findings."
+        )
+    if kind not in _TYPES or (kind != "number" and operators[0] != "at"):
+        raise NoDefinition(
+            f"facts.{name}: type must be number. Facts that use at can also be text or boolean."
+        )
+    where = {path: as_list(allowed) for path, allowed in as_mapping(spec.get("where")).items()}
+    if any(not path.startswith("/") or not allowed for path, allowed in where.items()):
+        raise NoDefinition(
+            f"facts.{name}: where must map pointers to lists of values, such as "
+            f"{{'/severity': ['critical']}}."
+        )
+    return _Fact(operators[0], pointer, str(kind), where, spec.get("optional") is True)
 
 
-def _condition(member: str, said: Json, facts: Mapping[str, _Fact]) -> Facts:
-    """Return the bounds by fact; none for `false`, which never holds."""
-    if said is False:
+def _condition(field_name: str, spec: Json, facts: Mapping[str, _Fact]) -> Facts:
+    """Validate a condition and return its comparisons by fact name. `false` never matches."""
+    if spec is False:
         return {}
-    bounds = as_mapping(said)
-    for name, each in bounds.items():
+    bounds = as_mapping(spec)
+    for name, item in bounds.items():
         if (
             name not in facts
-            or len(as_mapping(each)) != 1
-            or not as_mapping(each).keys() <= {*_BOUNDS}
+            or len(as_mapping(item)) != 1
+            or not as_mapping(item).keys() <= {*_BOUNDS}
         ):
-            raise NoDefinition(f"{member}: a fact with one of {', '.join(_BOUNDS)}, or false.")
+            raise NoDefinition(
+                f"{field_name}: specify a defined fact with one of {', '.join(_BOUNDS)}, or use false."
+            )
     if not bounds:
-        raise NoDefinition(f"{member}: a fact with one of {', '.join(_BOUNDS)}, or false.")
+        raise NoDefinition(
+            f"{field_name}: specify a defined fact with one of {', '.join(_BOUNDS)}, or use false."
+        )
     return bounds
 
 
 def _holds(condition: Facts, facts: Facts) -> bool:
-    """Return whether one of the facts is so."""
-    return any(_is_so(facts.get(name), as_mapping(each)) for name, each in condition.items())
+    """Return whether any of the condition's comparisons is true."""
+    return any(_is_so(facts.get(name), as_mapping(item)) for name, item in condition.items())
 
 
 def _is_so(value: Json, bound: Facts) -> bool:
@@ -266,24 +282,26 @@ def _is_so(value: Json, bound: Facts) -> bool:
     return value > limit if "above" in bound else value < limit
 
 
-def _schema(said: Json) -> Draft202012Validator | None:
-    if said is None:
+def _schema(spec: Json) -> Draft202012Validator | None:
+    if spec is None:
         return None
-    if found := _FORBIDDEN & set(_names_in(said)):
-        raise NoDefinition(f"report: {', '.join(sorted(found))} cannot be used here.")
+    if forbidden := _FORBIDDEN & set(_names_in(spec)):
+        raise NoDefinition(
+            f"report: these JSON Schema keywords are not allowed: {', '.join(sorted(forbidden))}."
+        )
     try:
-        Draft202012Validator.check_schema(cast("Any", said))
+        Draft202012Validator.check_schema(cast("Any", spec))
     except SchemaError as error:
-        raise NoDefinition(f"report: no JSON Schema. {clip(error.message, 200)}") from None
-    # An empty registry: nothing is ever fetched from another address.
-    return Draft202012Validator(cast("Any", said), registry=Registry())
+        raise NoDefinition(f"report: invalid JSON Schema. {clip(error.message, 200)}") from None
+    # The empty registry prevents the validator from fetching remote references.
+    return Draft202012Validator(cast("Any", spec), registry=Registry())
 
 
 def _names_in(value: Json) -> Iterator[str]:
     if isinstance(value, Mapping):
-        for name, each in value.items():
+        for name, item in value.items():
             yield name
-            yield from _names_in(each)
+            yield from _names_in(item)
     elif isinstance(value, list):
-        for each in value:
-            yield from _names_in(each)
+        for item in value:
+            yield from _names_in(item)

@@ -1,4 +1,4 @@
-"""What the kinds have in common that name data sets."""
+"""Base class for evidence kinds that list datasets."""
 
 from collections.abc import Iterator
 
@@ -9,18 +9,21 @@ from releases.parsers.port import Facts
 
 
 class DataKind(Kind):
-    """Its facts have the data sets in `datasets`, each with `name`, `digest` and `strength`."""
+    """A kind whose `datasets` fact lists datasets, each with `name`, `digest` and `strength`."""
 
     first_facts = ("total", "weakest")
     facts_for_rules = frozenset({*STRENGTHS, "schema"})
 
     def speaks_of(self, facts: Facts) -> frozenset[str]:
-        """Return the names of the data sets."""
-        return frozenset(str(as_mapping(each)["name"]) for each in as_list(facts["datasets"]))
+        """Return the dataset names."""
+        return frozenset(str(as_mapping(dataset)["name"]) for dataset in as_list(facts["datasets"]))
 
     def shown(self, facts: Facts) -> Iterator[tuple[str, Json]]:
-        """Yield the data sets too, each with its digest and what is wrong with that."""
+        """Also yield each dataset with its digest, and mark weak digests."""
         yield from super().shown(facts)
-        for each in map(as_mapping, as_list(facts["datasets"])):
-            poor = "" if each["strength"] == STRONG else " (weak)"
-            yield str(each["name"]), f"{each['digest']}{poor}" if each["digest"] else "no digest"
+        for dataset in map(as_mapping, as_list(facts["datasets"])):
+            suffix = "" if dataset["strength"] == STRONG else " (weak)"
+            yield (
+                str(dataset["name"]),
+                f"{dataset['digest']}{suffix}" if dataset["digest"] else "no digest",
+            )

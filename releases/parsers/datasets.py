@@ -1,8 +1,8 @@
-"""Data sets by digest or by table version, `gatehouse.datasets/v1`: what no other tool's file says.
+"""Parser for `gatehouse.datasets/v1`, which identifies datasets by digest or Delta table version.
 
-A version of a Delta table pins its content: the table's log says which files belong to it, and files are
-never changed, only removed by VACUUM. The table's id is part of the digest, because the versions of a table
-that was dropped and made again begin at 0.
+A Delta table version pins its content: the table's log lists the version's files, which never
+change and are only removed by VACUUM. The digest includes the table ID because versions restart at
+0 when a table is dropped and recreated.
 """
 
 import re
@@ -36,164 +36,162 @@ _NAMED_IN_SUMMARY: Final = 5
 
 
 class DatasetsParser(DataKind):
-    """Facts: datasets, total, strong, weak, none, weakest.
+    """The `datasets` evidence kind.
 
-    Each of `datasets` has `name`, `context`, `source`, `digest`, `algorithm`, `strength`, `cryptographic`,
-    `role` (always `source`), and `rows` and `delta` (`id`, `version`, `timestamp`, `operation`) where they
-    were sent.
+    Each entry of the `datasets` fact has `name`, `context`, `source`, `digest`, `algorithm`,
+    `strength`, `cryptographic` and `role` (always `source`). It also has `rows` and `delta` (`id`,
+    `version`, `timestamp`, `operation`) if the report provides them.
     """
 
     kind = "datasets"
     version = "1"
-    title = "Data sets"
-    report = "report about data sets"
-    hint = "Data sets: what it was trained on, by digest or Delta version"
+    title = "Datasets"
+    report = "dataset report"
+    hint = "Datasets: training data, identified by digest or Delta version"
     facts = {
-        "datasets": "each with name, digest and strength",
-        "total": "how many",
-        "strong": "named by a strong digest",
-        "weak": "by a weak one",
-        "none": "by none",
-        "weakest": "the least strength",
-        "schema": "of the report",
+        "datasets": "the datasets, each with name, digest and strength",
+        "total": "number of datasets",
+        "strong": "number of datasets with a strong digest",
+        "weak": "number of datasets with a weak digest",
+        "none": "number of datasets without a digest",
+        "weakest": "the lowest digest strength",
+        "schema": "the report's schema",
     }
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether it says so itself."""
         return look.members.get("schema") == SCHEMA
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return the data sets of `stream`; raise EvidenceRejected for anything else."""
         document = read_json(stream, limit=min(limit, LARGEST))
         if not isinstance(document, Mapping) or document.get("schema") != SCHEMA:
             raise EvidenceRejected(
-                f'A report about data sets is a JSON object with "schema": "{SCHEMA}".'
+                f'A dataset report must be a JSON object with "schema": "{SCHEMA}".'
             )
-        _no_others(document, _MEMBERS, "A report about data sets")
-        data = _datasets(document.get("datasets"))
-        strengths = [str(each["strength"]) for each in data]
+        _no_others(document, _MEMBERS, "The dataset report")
+        datasets = _datasets(document.get("datasets"))
+        strengths = [str(dataset["strength"]) for dataset in datasets]
         facts: dict[str, Json] = {
-            "datasets": list(data),
-            "total": len(data),
+            "datasets": list(datasets),
+            "total": len(datasets),
             **{strength: strengths.count(strength) for strength in STRENGTHS},
             "weakest": weakest(strengths),
         }
-        outcome = EvidenceOutcome.PASS if data else EvidenceOutcome.INCONCLUSIVE
-        return Parsed(outcome, facts, _summary(data))
+        outcome = EvidenceOutcome.PASS if datasets else EvidenceOutcome.INCONCLUSIVE
+        return Parsed(outcome, facts, _summary(datasets))
 
 
-def _summary(data: Sequence[Mapping[str, Json]]) -> str:
-    if not data:
-        return "The report names no data set."
-    names = [clip(str(each["name"]), 60) for each in data[:_NAMED_IN_SUMMARY]]
-    more = f" and {len(data) - len(names)} more" if len(data) > len(names) else ""
-    count = "1 data set" if len(data) == 1 else f"{len(data)} data sets"
-    strong = sum(each["strength"] == "strong" for each in data)
-    which = "all" if strong == len(data) else f"{strong}"
-    return f"{count}: {', '.join(names)}{more}; {which} named by what identifies the content."
+def _summary(datasets: Sequence[Mapping[str, Json]]) -> str:
+    if not datasets:
+        return "The report lists no datasets."
+    names = [clip(str(dataset["name"]), 60) for dataset in datasets[:_NAMED_IN_SUMMARY]]
+    more = f" and {len(datasets) - len(names)} more" if len(datasets) > len(names) else ""
+    count = "1 dataset" if len(datasets) == 1 else f"{len(datasets)} datasets"
+    strong = sum(dataset["strength"] == "strong" for dataset in datasets)
+    strong_count = "all" if strong == len(datasets) else f"{strong}"
+    return f"{count}: {', '.join(names)}{more}; {strong_count} with a strong digest."
 
 
-def _datasets(listed: Json) -> list[dict[str, Json]]:
-    if not isinstance(listed, list):
-        raise EvidenceRejected("A report about data sets has a list named datasets.")
-    if len(listed) > MOST_DATASETS:
-        raise EvidenceRejected(f"The report has more than {MOST_DATASETS} data sets.")
-    data = [_dataset(each, f"datasets[{index}]") for index, each in enumerate(listed)]
+def _datasets(entries: Json) -> list[dict[str, Json]]:
+    if not isinstance(entries, list):
+        raise EvidenceRejected("A dataset report must have a list named datasets.")
+    if len(entries) > MOST_DATASETS:
+        raise EvidenceRejected(f"The report has more than {MOST_DATASETS} datasets.")
+    datasets = [_dataset(dataset, f"datasets[{index}]") for index, dataset in enumerate(entries)]
     seen: set[tuple[Json, Json]] = set()
-    for each in data:
-        key = each["name"], each["context"]
+    for dataset in datasets:
+        key = dataset["name"], dataset["context"]
         if key in seen:
-            for_what = f" for {clip(str(key[1]), 60)}" if key[1] else ""
-            raise EvidenceRejected(
-                f"The data set {clip(str(key[0]), 60)}{for_what} is there twice."
-            )
+            context = f" for {clip(str(key[1]), 60)}" if key[1] else ""
+            raise EvidenceRejected(f"The dataset {clip(str(key[0]), 60)}{context} is listed twice.")
         seen.add(key)
-    return data
+    return datasets
 
 
-def _dataset(listed: Json, where: str) -> dict[str, Json]:
-    if not isinstance(listed, Mapping):
-        raise EvidenceRejected(f"{where} is no object with a name and a digest or a Delta version.")
-    _no_others(listed, _OF_DATASET, where)
-    if "digest" in listed and "delta" in listed:
+def _dataset(entry: Json, path: str) -> dict[str, Json]:
+    if not isinstance(entry, Mapping):
         raise EvidenceRejected(
-            f"{where} has both digest and delta; one of them names the state of the data."
+            f"{path} must be an object with a name and a digest or Delta version."
         )
-    delta = _delta(listed["delta"], where) if "delta" in listed else None
-    algorithm, value = _state(listed, delta, where)
-    known = ALGORITHMS[algorithm]
-    said: dict[str, Json] = {
-        "name": _text(listed, "name", where, LONGEST_NAME, required=True),
-        "context": _text(listed, "context", where, LONGEST_NAME),
-        "source": _text(listed, "source", where, LONGEST_SOURCE),
+    _no_others(entry, _OF_DATASET, path)
+    if "digest" in entry and "delta" in entry:
+        raise EvidenceRejected(f"{path} has both digest and delta. Specify only one.")
+    delta = _delta(entry["delta"], path) if "delta" in entry else None
+    algorithm, value = _state(entry, delta, path)
+    digest_algorithm = ALGORITHMS[algorithm]
+    facts: dict[str, Json] = {
+        "name": _text(entry, "name", path, LONGEST_NAME, required=True),
+        "context": _text(entry, "context", path, LONGEST_NAME),
+        "source": _text(entry, "source", path, LONGEST_SOURCE),
         "digest": digest_in(algorithm, value),
         "algorithm": algorithm,
-        "strength": known.strength,
-        "cryptographic": known.is_cryptographic,
+        "strength": digest_algorithm.strength,
+        "cryptographic": digest_algorithm.is_cryptographic,
         "role": "source",
     }
     if delta:
-        said["delta"] = delta
-    if "rows" in listed:
-        said["rows"] = _whole(listed["rows"], f"{where}.rows")
-    return said
+        facts["delta"] = delta
+    if "rows" in entry:
+        facts["rows"] = _whole(entry["rows"], f"{path}.rows")
+    return facts
 
 
 def _state(
-    listed: Mapping[str, Json], delta: Mapping[str, Json] | None, where: str
+    entry: Mapping[str, Json], delta: Mapping[str, Json] | None, path: str
 ) -> tuple[str, str]:
-    """Return algorithm and value of what names the state; both empty for nothing."""
+    """Return the algorithm and value that identify the dataset version, or two empty strings."""
     if delta:
         return "delta", f"{delta['id']}@{delta['version']}"
-    digest = listed.get("digest", "")
+    digest = entry.get("digest", "")
     if digest == "":
         return "", ""
     name, separator, value = digest.partition(":") if isinstance(digest, str) else ("", "", "")
     if not separator or name not in _TAKEN:
         raise EvidenceRejected(
-            f"{where}.digest does not begin with how it was made and a colon: {', '.join(_TAKEN)}."
+            f"{path}.digest must start with an algorithm and a colon. Supported algorithms: "
+            f"{', '.join(_TAKEN)}."
         )
     digits = _HEXADECIMAL.get(name)
     if digits and not re.fullmatch(rf"[0-9a-f]{{{digits}}}", value):
         raise EvidenceRejected(
-            f"{where}.digest is no {name}: {digits} hexadecimal digits in lower case."
+            f"{path}.digest is not a valid {name} digest. Expected {digits} lowercase hexadecimal digits."
         )
     if not _OPAQUE.fullmatch(value):
-        raise EvidenceRejected(f"{where}.digest has no value of at most 200 printable characters.")
+        raise EvidenceRejected(f"{path}.digest must have a value of 1 to 200 printable characters.")
     return name, value
 
 
-def _delta(listed: Json, where: str) -> dict[str, Json]:
-    if not isinstance(listed, Mapping):
+def _delta(entry: Json, path: str) -> dict[str, Json]:
+    if not isinstance(entry, Mapping):
         raise EvidenceRejected(
-            f"{where}.delta is no object with id, version, timestamp and operation."
+            f"{path}.delta must be an object with id, version, timestamp and operation."
         )
-    _no_others(listed, _OF_DELTA, f"{where}.delta")
-    table = listed.get("id")
+    _no_others(entry, _OF_DELTA, f"{path}.delta")
+    table = entry.get("id")
     if not isinstance(table, str) or not _ID.fullmatch(table):
         raise EvidenceRejected(
-            f"{where}.delta.id is not the table's id (metaData.id of its log, id of DESCRIBE DETAIL)."
+            f"{path}.delta.id must be the table ID (metaData.id in the table's log, or id in "
+            "DESCRIBE DETAIL)."
         )
     return {
         "id": table,
-        "version": _whole(listed.get("version"), f"{where}.delta.version"),
-        "timestamp": _moment(listed.get("timestamp", ""), f"{where}.delta.timestamp"),
-        "operation": _text(listed, "operation", f"{where}.delta", LONGEST_NAME),
+        "version": _whole(entry.get("version"), f"{path}.delta.version"),
+        "timestamp": _moment(entry.get("timestamp", ""), f"{path}.delta.timestamp"),
+        "operation": _text(entry, "operation", f"{path}.delta", LONGEST_NAME),
     }
 
 
-def _moment(value: Json, where: str) -> str:
-    """Return it in ISO 8601; the log has milliseconds of the epoch, people and tools write both."""
+def _moment(value: Json, path: str) -> str:
+    """Convert an ISO 8601 string or epoch milliseconds (as in the Delta log) to ISO 8601 in UTC."""
     if value == "":
         return ""
-    read = _read_moment(value)
-    if read is None:
+    timestamp = _read_moment(value)
+    if timestamp is None:
         raise EvidenceRejected(
-            f"{where} is no time: ISO 8601, or milliseconds of the epoch as in the table's log."
+            f"{path} is not a valid timestamp. Use ISO 8601 or milliseconds since the Unix epoch."
         )
-    if read.tzinfo is None:
-        raise EvidenceRejected(f"{where} has no time zone; write Z for UTC.")
-    return read.astimezone(UTC).isoformat().replace("+00:00", "Z")
+    if timestamp.tzinfo is None:
+        raise EvidenceRejected(f"{path} has no time zone. Append Z for UTC.")
+    return timestamp.astimezone(UTC).isoformat().replace("+00:00", "Z")
 
 
 def _read_moment(value: Json) -> datetime | None:
@@ -205,24 +203,26 @@ def _read_moment(value: Json) -> datetime | None:
         return None
 
 
-def _whole(value: Json, where: str) -> int:
+def _whole(value: Json, path: str) -> int:
     if isinstance(value, bool) or not isinstance(value, int) or value < 0:
-        raise EvidenceRejected(f"{where} is no whole number, 0 or more.")
+        raise EvidenceRejected(f"{path} must be a non-negative integer.")
     return value
 
 
 def _text(
-    listed: Mapping[str, Json], name: str, where: str, longest: int, *, required: bool = False
+    entry: Mapping[str, Json], name: str, path: str, max_length: int, *, required: bool = False
 ) -> str:
-    value = listed.get(name, "")
-    if not isinstance(value, str) or len(value) > longest or (required and not value.strip()):
-        least = "from 1 to" if required else "at most"
-        raise EvidenceRejected(f"{where}.{name} is no text of {least} {longest} characters.")
+    value = entry.get(name, "")
+    if not isinstance(value, str) or len(value) > max_length or (required and not value.strip()):
+        bound = "1 to" if required else "at most"
+        raise EvidenceRejected(
+            f"{path}.{name} must be a string of {bound} {max_length} characters."
+        )
     return value
 
 
-def _no_others(listed: Mapping[str, Json], known: frozenset[str], where: str) -> None:
-    others = sorted(set(listed) - known)
-    if others:
-        shown = ", ".join(clip(name, 40) for name in others[:_NAMED_IN_SUMMARY])
-        raise EvidenceRejected(f"{where} has {shown}, which {SCHEMA} does not know.")
+def _no_others(entry: Mapping[str, Json], allowed: frozenset[str], path: str) -> None:
+    unknown = sorted(set(entry) - allowed)
+    if unknown:
+        names = ", ".join(clip(name, 40) for name in unknown[:_NAMED_IN_SUMMARY])
+        raise EvidenceRejected(f"{path} has fields that {SCHEMA} does not define: {names}.")

@@ -1,7 +1,8 @@
-"""A document type that only names itself, as Istanbul, gcovr, PHPUnit and JaCoCo write one.
+"""Removes the harmless DOCTYPE declarations that Istanbul, gcovr, PHPUnit and JaCoCo write.
 
-A parser that accepts any would drop unknown entities from values and add attributes that nobody wrote. So
-a harmless one is overwritten with spaces, which keeps lines and columns, and the rest goes on being refused.
+If the XML parser accepted a DOCTYPE, it would drop unknown entities from values and add default
+attributes. A DOCTYPE without an internal subset is therefore overwritten with spaces, which
+preserves line and column numbers. Any other DOCTYPE is still rejected.
 """
 
 import re
@@ -18,23 +19,23 @@ _NOT_WHITE: Final = re.compile(rb"[^\s]")
 _BEFORE: Final = ((b"<?", b"?>"), (b"<!--", b"-->"))
 
 
-def without_document_type(first: bytes) -> bytes:
-    """Return the beginning of a report with a harmless document type blanked; as long as before."""
-    place = _after_prologue(first[:_WITHIN])
-    found = _HARMLESS.match(first, place)
-    if found is None:
-        return first
-    return first[:place] + _NOT_WHITE.sub(b" ", found[0]) + first[found.end() :]
+def without_document_type(block: bytes) -> bytes:
+    """Return the report's first block with a harmless DOCTYPE replaced by spaces."""
+    offset = _after_prologue(block[:_WITHIN])
+    match = _HARMLESS.match(block, offset)
+    if match is None:
+        return block
+    return block[:offset] + _NOT_WHITE.sub(b" ", match[0]) + block[match.end() :]
 
 
 def _after_prologue(text: bytes) -> int:
-    """Return where what follows declaration, instructions and comments begins."""
-    place = 3 if text.startswith(b"\xef\xbb\xbf") else 0
+    """Return the offset after the XML declaration, processing instructions and comments."""
+    offset = 3 if text.startswith(b"\xef\xbb\xbf") else 0
     while True:
-        while text[place : place + 1].isspace():
-            place += 1
-        end = next((end for begin, end in _BEFORE if text.startswith(begin, place)), None)
-        found = text.find(end, place) if end else -1
-        if end is None or found < 0:
-            return place
-        place = found + len(end)
+        while text[offset : offset + 1].isspace():
+            offset += 1
+        end = next((end for begin, end in _BEFORE if text.startswith(begin, offset)), None)
+        end_offset = text.find(end, offset) if end else -1
+        if end is None or end_offset < 0:
+            return offset
+        offset = end_offset + len(end)

@@ -1,4 +1,4 @@
-"""Reports that exist as JSON and as XML with the same content: read as JSON either way."""
+"""Reads a report that can be either JSON or XML and returns it as JSON."""
 
 from collections.abc import Callable, Mapping
 from itertools import islice
@@ -20,17 +20,18 @@ def read_document(
     from_xml: Mapping[str, Callable[[Element], Json]] = {},
     left_out: tuple[str, ...] = (),
 ) -> Json:
-    """Return the report; of several documents, one after the other, a list.
+    """Return the parsed report, or a list if the file has several concatenated JSON documents.
 
     Args:
-        from_xml: name of the outermost element → what makes the JSON of it.
-        left_out: elements of XML that nobody reads.
+        from_xml: functions that convert XML to JSON, by root element name.
+        left_out: names of XML elements to skip.
     """
     if _is_xml(stream):
         root = read_tree(stream, limit=limit, left_out=left_out)
         if root.name not in from_xml:
             raise EvidenceRejected(
-                f"The report is XML that begins with {root.name[:60]}. Send JSON."
+                f"XML with the root element {root.name[:60]} is not supported for this kind. "
+                "Upload JSON instead."
             )
         return from_xml[root.name](root)
     documents = list(
@@ -42,6 +43,6 @@ def read_document(
 
 
 def _is_xml(stream: BinaryIO) -> bool:
-    begins = stream.read(200).lstrip(b"\xef\xbb\xbf\xff\xfe\0 \t\r\n")
+    head = stream.read(200).lstrip(b"\xef\xbb\xbf\xff\xfe\0 \t\r\n")
     stream.seek(0)
-    return begins.startswith(b"<")
+    return head.startswith(b"<")

@@ -1,7 +1,8 @@
-"""DVC's `dvc.lock`: which data the stages of a pipeline read and made, by digest.
+"""Parser for `dvc.lock`, which records the digests of each pipeline stage's inputs and outputs.
 
-A lock has no time and no commit of its own; it says what the last run of each stage saw. Where one stage read
-another state of a file than the other made, the lock contradicts itself, and that is a definite no.
+A lock file has no timestamp or commit; it describes the last run of each stage. If one stage read a
+different version of a file than another stage produced, the lock file is inconsistent and the
+outcome is `fail`.
 """
 
 import re
@@ -28,7 +29,7 @@ MOST_STAGES: Final = 500
 MOST_ITEMS: Final = 2000
 _NAMED_IN_SUMMARY: Final = 5
 _OF_A_LOCK: Final = re.compile(r"""^schema:\s*["']?2""", re.MULTILINE)
-#: What a pipeline reads besides data: the code of its stages.
+# Extensions of dependencies that are code rather than data.
 _CODE: Final = frozenset(
     {".py", ".ipynb", ".r", ".rmd", ".jl", ".sh", ".sql", ".scala", ".java", ".toml", ".cfg", ".yml", ".yaml"}
 )  # fmt: skip
@@ -42,175 +43,178 @@ class _Stage:
 
 
 class DvcParser(DataKind):
-    """Facts: datasets, total, strong, weak, none, weakest, stages, code, results, stale.
+    """The `dvc` evidence kind.
 
-    Each of `datasets` has `name`, `digest`, `algorithm`, `strength`, `cryptographic`, `role` (`source`, or
-    `made` by a stage), `made_by`, `read_by`, and `size` and `files` where the lock has them.
+    Each entry of the `datasets` fact has `name`, `digest`, `algorithm`, `strength`,
+    `cryptographic`, `role` (`source`, or `made` for a stage output), `made_by` and `read_by`. It
+    also has `size` and `files` if the lock file provides them.
     """
 
     kind = "dvc"
     version = "1"
-    title = "DVC lock"
+    title = "DVC lock file"
     report = "dvc.lock"
-    hint = "dvc.lock: the data that the stages of a DVC pipeline read and made"
+    hint = "dvc.lock: inputs and outputs of the stages of a DVC pipeline"
     facts = {
-        "datasets": "each with name, digest and strength",
-        "total": "how many",
-        "strong": "named by a strong digest",
-        "weak": "by a weak one",
-        "none": "by none",
-        "weakest": "the least strength",
-        "schema": "of the report",
-        "stages": "what leads from data to the model",
-        "code": "what was read and is code",
-        "results": "what nobody read",
-        "stale": "read in another state than made",
+        "datasets": "the datasets, each with name, digest and strength",
+        "total": "number of datasets",
+        "strong": "number of datasets with a strong digest",
+        "weak": "number of datasets with a weak digest",
+        "none": "number of datasets without a digest",
+        "weakest": "the lowest digest strength",
+        "schema": "the lock file's schema version",
+        "stages": "the pipeline stages, with their inputs and outputs",
+        "code": "dependencies that are source code",
+        "results": "outputs that no stage reads",
+        "stale": "files that a stage read in a different version than was produced",
     }
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether it has the two members of every lock."""
         return bool(_OF_A_LOCK.search(look.begins)) and "stages:" in look.begins
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return what `stream` says; raise EvidenceRejected for anything but a dvc.lock."""
         document = read_yaml(stream, limit=min(limit, LARGEST))
         stages = _stages(document)
-        known = _known(document)
-        made = {item.path: item for stage in stages for item in stage.makes}
-        read = _read(stages, known)
+        named_datasets = _known(document)
+        outputs = {item.path: item for stage in stages for item in stage.makes}
+        inputs = _read(stages, named_datasets)
         made_by, read_by = _stages_by_path(stages)
-        data = [
+        datasets = [
             item.facts()
             | {
-                "role": "made" if path in made else "source",
+                "role": "made" if path in outputs else "source",
                 "made_by": list(made_by[path]),
                 "read_by": list(read_by[path]),
             }
-            for path, item in read.items()
-            if not _is_code(item, made)
+            for path, item in inputs.items()
+            if not _is_code(item, outputs)
         ]
         stale = sorted(
-            path for path, item in read.items() if path in made and made[path].digest != item.digest
+            path
+            for path, item in inputs.items()
+            if path in outputs and outputs[path].digest != item.digest
         )
-        strengths = [str(each["strength"]) for each in data]
+        strengths = [str(entry["strength"]) for entry in datasets]
         facts: dict[str, Json] = {
             "schema": SCHEMA,
-            "datasets": list(data),
-            "total": len(data),
+            "datasets": list(datasets),
+            "total": len(datasets),
             **{strength: strengths.count(strength) for strength in STRENGTHS},
             "weakest": weakest(strengths),
             "stages": [_stage_facts(stage) for stage in stages],
-            "code": [item.facts() for item in read.values() if _is_code(item, made)],
-            "results": [item.facts() for path, item in made.items() if path not in read],
+            "code": [item.facts() for item in inputs.values() if _is_code(item, outputs)],
+            "results": [item.facts() for path, item in outputs.items() if path not in inputs],
             "stale": list(stale),
         }
-        return Parsed(_outcome(data, stale), facts, _summary(data, stages, stale))
+        return Parsed(_outcome(datasets, stale), facts, _summary(datasets, stages, stale))
 
 
-def _outcome(data: Sequence[Mapping[str, Json]], stale: Sequence[str]) -> EvidenceOutcome:
-    """How strong digests must be, policies say; a lock that names no data says nothing."""
+def _outcome(datasets: Sequence[Mapping[str, Json]], stale: Sequence[str]) -> EvidenceOutcome:
+    """Return the outcome. Digest strength does not affect it, because policies decide on that."""
     if stale:
         return EvidenceOutcome.FAIL
-    return EvidenceOutcome.PASS if data else EvidenceOutcome.INCONCLUSIVE
+    return EvidenceOutcome.PASS if datasets else EvidenceOutcome.INCONCLUSIVE
 
 
 def _summary(
-    data: Sequence[Mapping[str, Json]], stages: Sequence[_Stage], stale: Sequence[str]
+    datasets: Sequence[Mapping[str, Json]], stages: Sequence[_Stage], stale: Sequence[str]
 ) -> str:
     if stale:
-        shown = ", ".join(clip(path, 60) for path in stale[:_NAMED_IN_SUMMARY])
+        paths = ", ".join(clip(path, 60) for path in stale[:_NAMED_IN_SUMMARY])
         return (
-            f"Another state was read than was made of {shown}: the stages ran at different times. "
-            "Run dvc repro and train again."
+            f"A stage read a different version of {paths} than the pipeline produced, because the "
+            "stages ran at different times. Run dvc repro and retrain the model."
         )
-    if not data:
-        return "The lock names no data that a stage read."
-    count = "1 data set" if len(data) == 1 else f"{len(data)} data sets"
-    sources = sum(each["role"] == "source" for each in data)
-    read_by = "1 stage" if len(stages) == 1 else f"{len(stages)} stages"
-    sentence = f"{count}, {sources} of them from outside the pipeline, in {read_by}."
-    poor = [str(each["name"]) for each in data if each["strength"] == NONE]
-    if poor:
-        named = ", ".join(clip(name, 60) for name in poor[:_NAMED_IN_SUMMARY])
-        return f"{sentence} No digest is recorded of {named}."
-    return sentence
+    if not datasets:
+        return "The lock file lists no data dependencies."
+    count = "1 dataset" if len(datasets) == 1 else f"{len(datasets)} datasets"
+    sources = sum(entry["role"] == "source" for entry in datasets)
+    stage_count = "1 stage" if len(stages) == 1 else f"{len(stages)} stages"
+    summary = f"{count}, {sources} of them from outside the pipeline, in {stage_count}."
+    without_digest = [str(entry["name"]) for entry in datasets if entry["strength"] == NONE]
+    if without_digest:
+        names = ", ".join(clip(name, 60) for name in without_digest[:_NAMED_IN_SUMMARY])
+        return f"{summary} No digest is recorded for {names}."
+    return summary
 
 
 def _stages(document: Node) -> list[_Stage]:
     _refuse_others(document)
-    listed = members_of(document, "stages", "The lock")
-    if len(listed) > MOST_STAGES:
-        raise EvidenceRejected(f"The lock has more than {MOST_STAGES} stages.")
-    stages = [_stage(name, said) for name, said in listed.items()]
+    entries = members_of(document, "stages", "The lock file")
+    if len(entries) > MOST_STAGES:
+        raise EvidenceRejected(f"The lock file has more than {MOST_STAGES} stages.")
+    stages = [_stage(name, fields) for name, fields in entries.items()]
     if sum(len(stage.reads) + len(stage.makes) for stage in stages) > MOST_ITEMS:
-        raise EvidenceRejected(f"The lock has more than {MOST_ITEMS} dependencies and outputs.")
+        raise EvidenceRejected(
+            f"The lock file has more than {MOST_ITEMS} dependencies and outputs."
+        )
     return stages
 
 
 def _refuse_others(document: Node) -> None:
     if not isinstance(document, Mapping):
         raise EvidenceRejected(
-            "This is no dvc.lock: that is a mapping with schema: '2.0' and stages."
+            "The file is not a dvc.lock. Expected a mapping with schema: '2.0' and stages."
         )
     if "stages" not in document and "outs" in document:
         raise EvidenceRejected(
-            "This is a .dvc file, which names one data set. Upload the dvc.lock of the pipeline, or name "
-            "the data in a gatehouse.datasets/v1 report."
+            "This is a .dvc file, which describes a single dataset. Upload the pipeline's "
+            "dvc.lock, or list the data in a gatehouse.datasets/v1 report."
         )
     if "schema" not in document and "stages" in document:
         raise EvidenceRejected(
-            "This has stages and no schema: a dvc.yaml says what is to be run. Upload dvc.lock, which "
-            "says what was read and made."
+            "The file has stages but no schema, so it looks like dvc.yaml. Upload dvc.lock, "
+            "which records the digests of inputs and outputs."
         )
     schema = document.get("schema")
     if schema != SCHEMA:
-        said = clip(schema, 20) if isinstance(schema, str) else "nothing"
+        actual = clip(schema, 20) if isinstance(schema, str) else "missing"
         raise EvidenceRejected(
-            f"This is no dvc.lock of schema '{SCHEMA}'; its schema is {said}. DVC 2.0 and later write it."
+            f"The lock file's schema is {actual}. Expected '{SCHEMA}', which DVC 2.0 and later write."
         )
 
 
-def _stage(name: str, said: Node) -> _Stage:
-    where = f"The stage {clip(name, 60)}"
-    if not isinstance(said, Mapping) or "cmd" not in said:
-        raise EvidenceRejected(f"{where} has no cmd, which every stage of a dvc.lock has.")
+def _stage(name: str, fields: Node) -> _Stage:
+    label = f"The stage {clip(name, 60)}"
+    if not isinstance(fields, Mapping) or "cmd" not in fields:
+        raise EvidenceRejected(f"{label} has no cmd. Every stage in a dvc.lock must have one.")
     return _Stage(
         name=clip(name, 200),
-        reads=tuple(item_of(each, where) for each in objects_of(said, "deps", where)),
-        makes=tuple(item_of(each, where) for each in objects_of(said, "outs", where)),
+        reads=tuple(item_of(entry, label) for entry in objects_of(fields, "deps", label)),
+        makes=tuple(item_of(entry, label) for entry in objects_of(fields, "outs", label)),
     )
 
 
 def _known(document: Node) -> dict[str, Item]:
-    """Return the named data sets (`dvc ds add`), by the path under which stages read them."""
+    """Return the named datasets (`dvc ds add`) by the path that stages use to refer to them."""
     if not isinstance(document, Mapping):
         return {}
     return {
         item.path: item
         for item in (
-            item_of(each, "A data set")
-            for each in names_of(objects_of(document, "datasets", "The lock"))
+            item_of(entry, "A dataset")
+            for entry in names_of(objects_of(document, "datasets", "The lock file"))
         )
     }
 
 
-def _read(stages: Sequence[_Stage], known: Mapping[str, Item]) -> dict[str, Item]:
-    """Return everything that a stage read, by path; a named data set with its own state."""
-    found = {item.path: item for stage in stages for item in stage.reads}
+def _read(stages: Sequence[_Stage], named_datasets: Mapping[str, Item]) -> dict[str, Item]:
+    """Return all stage inputs by path. A named dataset gets its digest from its own entry."""
+    inputs = {item.path: item for stage in stages for item in stage.reads}
     return {
-        path: known[path] if path in known and not item.digest else item
-        for path, item in found.items()
+        path: named_datasets[path] if path in named_datasets and not item.digest else item
+        for path, item in inputs.items()
     }
 
 
-def _is_code(item: Item, made: Mapping[str, Item]) -> bool:
-    return item.path not in made and PurePosixPath(item.path).suffix.lower() in _CODE
+def _is_code(item: Item, outputs: Mapping[str, Item]) -> bool:
+    return item.path not in outputs and PurePosixPath(item.path).suffix.lower() in _CODE
 
 
 def _stages_by_path(
     stages: Sequence[_Stage],
 ) -> tuple[Mapping[str, Sequence[str]], Mapping[str, Sequence[str]]]:
-    """Return the names of the stages that made, and that read, what lies at each path."""
+    """Return the names of the producing stages and of the consuming stages, each by path."""
     made_by: dict[str, list[str]] = defaultdict(list)
     read_by: dict[str, list[str]] = defaultdict(list)
     for stage in stages:

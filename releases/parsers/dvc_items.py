@@ -1,4 +1,4 @@
-"""One dependency or output of a `dvc.lock`: its path, and whatever names its state."""
+"""Parses the dependency and output entries of a `dvc.lock`."""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -16,13 +16,13 @@ LONGEST_VALUE: Final = 200
 _MD5: Final = re.compile(r"[0-9a-f]{32}(\.dir)?")
 _WHOLE: Final = re.compile(r"[0-9]{1,16}")
 _NOTHING: Final = frozenset({"", "null", "~"})
-#: Members that a remote's own state is kept in, the strongest first, and what we call them.
+# Fields that identify a version in remote storage, strongest first, with their algorithm names.
 _OF_REMOTES: Final = (("version_id", "version-id"), ("etag", "etag"), ("checksum", "checksum"))
 
 
 @dataclass(frozen=True, slots=True)
 class Item:
-    """A file or folder; `size` in bytes and `files` where the lock has them."""
+    """A file or directory. `size` (in bytes) and `files` are set if the lock file has them."""
 
     path: str
     algorithm: str
@@ -31,108 +31,108 @@ class Item:
     files: int | None = None
 
     def facts(self) -> dict[str, Json]:
-        """Return it as gates read it."""
-        known = ALGORITHMS[self.algorithm]
-        said: dict[str, Json] = {
+        """Return the entry as facts for gates."""
+        algorithm = ALGORITHMS[self.algorithm]
+        fields: dict[str, Json] = {
             "name": self.path,
             "digest": self.digest,
             "algorithm": self.algorithm,
-            "strength": known.strength,
-            "cryptographic": known.is_cryptographic,
+            "strength": algorithm.strength,
+            "cryptographic": algorithm.is_cryptographic,
         }
         numbers = {"size": self.size, "files": self.files}
-        return said | {name: number for name, number in numbers.items() if number is not None}
+        return fields | {name: number for name, number in numbers.items() if number is not None}
 
 
-def item_of(said: Mapping[str, Node], where: str) -> Item:
-    """Return it; raise EvidenceRejected where path or digest are none."""
-    path = _text(said, "path")
+def item_of(fields: Mapping[str, Node], label: str) -> Item:
+    """Parse an entry. Raise EvidenceRejected if its path or digest is invalid."""
+    path = _text(fields, "path")
     if not path or len(path) > LONGEST_PATH:
         raise EvidenceRejected(
-            f"{where} has an entry without a path of at most {LONGEST_PATH} characters."
+            f"{label} has an entry whose path is missing or longer than {LONGEST_PATH} characters."
         )
-    algorithm, value = _state(said, f"{where}, {clip(path, 80)}")
+    algorithm, value = _state(fields, f"{label}, {clip(path, 80)}")
     return Item(
         path=path,
         algorithm=algorithm if value else "",
         digest=digest_in(algorithm, value),
-        size=_whole(said, "size", where),
-        files=_whole(said, "nfiles", where),
+        size=_whole(fields, "size", label),
+        files=_whole(fields, "nfiles", label),
     )
 
 
-def names_of(listed: Iterator[Mapping[str, Node]]) -> Iterator[Mapping[str, Node]]:
-    """Yield the entries of `datasets:` as stages read them: by the path `ds://name`."""
-    for each in listed:
-        name = _text(each, "name")
+def names_of(entries: Iterator[Mapping[str, Node]]) -> Iterator[Mapping[str, Node]]:
+    """Yield the entries of `datasets:` with the path `ds://name`, which stages use to refer to them."""
+    for entry in entries:
+        name = _text(entry, "name")
         if not name:
-            raise EvidenceRejected("The lock has a data set without a name.")
-        yield {**each, "path": f"ds://{name}"}
+            raise EvidenceRejected("The lock file has a dataset without a name.")
+        yield {**entry, "path": f"ds://{name}"}
 
 
-def members_of(said: Node, name: str, where: str) -> Mapping[str, Node]:
-    """Return a mapping inside of a mapping; raise EvidenceRejected for anything else."""
-    found = said.get(name, {}) if isinstance(said, Mapping) else None
-    if isinstance(found, str) and found in _NOTHING:
+def members_of(fields: Node, name: str, label: str) -> Mapping[str, Node]:
+    """Return a nested mapping. Raise EvidenceRejected if the value has another type."""
+    value = fields.get(name, {}) if isinstance(fields, Mapping) else None
+    if isinstance(value, str) and value in _NOTHING:
         return {}
-    if not isinstance(found, Mapping):
-        raise EvidenceRejected(f"{where} has {name}, but it is no mapping.")
-    return found
+    if not isinstance(value, Mapping):
+        raise EvidenceRejected(f"{label} has an invalid {name} field. Expected a mapping.")
+    return value
 
 
-def objects_of(said: Mapping[str, Node], name: str, where: str) -> Iterator[Mapping[str, Node]]:
-    """Yield the mappings of a list; raise EvidenceRejected for anything else."""
-    listed = said.get(name, [])
-    if isinstance(listed, str) and listed in _NOTHING:
+def objects_of(fields: Mapping[str, Node], name: str, label: str) -> Iterator[Mapping[str, Node]]:
+    """Yield the mappings in a list field. Raise EvidenceRejected if a value has another type."""
+    entries = fields.get(name, [])
+    if isinstance(entries, str) and entries in _NOTHING:
         return
-    if not isinstance(listed, list):
-        raise EvidenceRejected(f"{where} has {name}, but it is no list.")
-    for each in listed:
-        if not isinstance(each, Mapping):
-            raise EvidenceRejected(f"{where} has an entry of {name} that is no mapping.")
-        yield each
+    if not isinstance(entries, list):
+        raise EvidenceRejected(f"{label} has an invalid {name} field. Expected a list.")
+    for entry in entries:
+        if not isinstance(entry, Mapping):
+            raise EvidenceRejected(f"{label} has an invalid entry in {name}. Expected a mapping.")
+        yield entry
 
 
-def _state(said: Mapping[str, Node], where: str) -> tuple[str, str]:
-    """Return algorithm and value of what names the state best; both empty for nothing."""
-    md5 = _text(said, "md5")
+def _state(fields: Mapping[str, Node], label: str) -> tuple[str, str]:
+    """Return the algorithm and value of the entry's strongest digest, or two empty strings."""
+    md5 = _text(fields, "md5")
     if md5:
         if not _MD5.fullmatch(md5):
             raise EvidenceRejected(
-                f"{where}: {clip(md5, 60)} is no MD5 of DVC: 32 hexadecimal digits in lower case, with .dir "
-                "behind those of a folder."
+                f"{label}: {clip(md5, 60)} is not a valid DVC MD5. Expected 32 lowercase "
+                "hexadecimal digits, followed by .dir for a directory."
             )
-        # Locks of DVC before 3.0 do not name the hash; theirs is over text with line ends made alike.
-        return ("md5" if _text(said, "hash") == "md5" else "md5-dos2unix"), md5
-    commit = _text(said, "rev_lock")
+        # DVC before 3.0 omits the `hash` field and normalizes line endings before hashing.
+        return ("md5" if _text(fields, "hash") == "md5" else "md5-dos2unix"), md5
+    commit = _text(fields, "rev_lock")
     if commit:
         return "git", clip(commit, LONGEST_VALUE)
-    for place in (said, *_remotes(said)):
-        for member, algorithm in _OF_REMOTES:
-            if value := _text(place, member):
+    for section in (fields, *_remotes(fields)):
+        for field, algorithm in _OF_REMOTES:
+            if value := _text(section, field):
                 return algorithm, clip(value, LONGEST_VALUE)
     return "", ""
 
 
-def _remotes(said: Mapping[str, Node]) -> Iterator[Mapping[str, Node]]:
+def _remotes(fields: Mapping[str, Node]) -> Iterator[Mapping[str, Node]]:
     for name in ("cloud", "meta"):
-        place = said.get(name)
-        if isinstance(place, Mapping):
-            yield place
-            yield from (each for each in place.values() if isinstance(each, Mapping))
+        section = fields.get(name)
+        if isinstance(section, Mapping):
+            yield section
+            yield from (entry for entry in section.values() if isinstance(entry, Mapping))
 
 
-def _text(said: Mapping[str, Node], name: str) -> str:
-    value = said.get(name, "")
+def _text(fields: Mapping[str, Node], name: str) -> str:
+    value = fields.get(name, "")
     return value if isinstance(value, str) and value not in _NOTHING else ""
 
 
-def _whole(said: Mapping[str, Node], name: str, where: str) -> int | None:
-    value = _text(said, name)
+def _whole(fields: Mapping[str, Node], name: str, label: str) -> int | None:
+    value = _text(fields, name)
     if not value:
         return None
     if not _WHOLE.fullmatch(value) or int(value) > LARGEST_INTEGER:
         raise EvidenceRejected(
-            f"{where} has the {name} {clip(value, 30)}, which is no whole number."
+            f"{label} has the invalid {name} {clip(value, 30)}. Expected an integer."
         )
     return int(value)

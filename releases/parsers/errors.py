@@ -1,12 +1,12 @@
-"""How a report is refused."""
+"""The exception that parsers raise for an invalid report."""
 
 from releases.errors import EvidenceRefused
 
 
 class EvidenceRejected(EvidenceRefused):
-    """The bytes are no report of their kind. The sentence names what is wrong with them.
+    """The file is not a valid report of its kind. The message describes the problem.
 
-    Refused is not the same as inconclusive: nothing is stored of what could not be read.
+    Unlike an inconclusive report, a rejected report is not stored.
     """
 
     def __init__(

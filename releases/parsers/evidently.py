@@ -1,7 +1,7 @@
-"""Evidently: data drift, data quality and its tests, in the forms of 0.7 and of 0.6.
+"""Parser for Evidently 0.6 and 0.7 reports: data drift, data quality and tests.
 
-The files may hold bare `NaN`. A report without tests says nothing about good or bad, however many
-values it has: it is inconclusive, and a gate that wants the values names them (`on_inconclusive`).
+The files can contain bare `NaN`. A report without tests has no verdict, so it is inconclusive. A
+gate that reads only its values must set `on_inconclusive`.
 """
 
 import math
@@ -33,7 +33,7 @@ _NAMED_IN_SUMMARY: Final = 5
 
 
 class EvidentlyParser(Kind):
-    """Facts: form, made_at, tests, failures, drift, values, not_numbers."""
+    """The `evidently` evidence kind: test counts, drift per column and metric values."""
 
     kind = "evidently"
     version = "2"
@@ -41,17 +41,16 @@ class EvidentlyParser(Kind):
     report = "Evidently report"
     hint = "Evidently: drift and data quality"
     facts = {
-        "tests": "total, success, warning, fail, error, skipped",
-        "drift": "columns, drifted, share and more",
-        "values": "every number, by metric",
-        "failures": "the first 50",
+        "tests": "test counts: total, success, warning, fail, error, skipped",
+        "drift": "drift results, including columns, drifted and share",
+        "values": "numeric values by metric",
+        "failures": "the first 50 failed tests",
         "not_numbers": "metrics that were NaN",
     }
     facts_for_rules = frozenset({"values", "drift.columns"})
     lists_failures = True
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether it has one of Evidently's forms."""
         try:
             forms.read(look.document)
         except EvidenceRejected:
@@ -59,30 +58,28 @@ class EvidentlyParser(Kind):
         return True
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return what `stream` says; raise EvidenceRejected when Evidently did not write it."""
-        reading = forms.read(read_json_of_a_tool(stream, limit=min(limit, LARGEST)))
-        if len(reading.metrics) > MOST_METRICS or len(reading.tests) > MOST_TESTS:
+        report = forms.read(read_json_of_a_tool(stream, limit=min(limit, LARGEST)))
+        if len(report.metrics) > MOST_METRICS or len(report.tests) > MOST_TESTS:
             raise EvidenceRejected(
                 f"The report has more than {MOST_METRICS} metrics or {MOST_TESTS} tests."
             )
-        counts = Counter(test.status for test in reading.tests)
-        drift = _drift(reading)
-        values, not_numbers = _values(reading.metrics)
+        counts = Counter(test.status for test in report.tests)
+        drift = _drift(report)
+        values, not_numbers = _values(report.metrics)
         facts: dict[str, Json] = {
-            "form": reading.form,
-            "made_at": clip(reading.made_at, 40),
-            "tests": {"total": len(reading.tests)}
-            | {name: counts[name] for name in forms.STATUSES},
-            "failures": [_failure(test) for test in reading.tests if test.status in _BAD],
+            "form": report.form,
+            "made_at": clip(report.made_at, 40),
+            "tests": {"total": len(report.tests)} | {name: counts[name] for name in forms.STATUSES},
+            "failures": [_failure(test) for test in report.tests if test.status in _BAD],
             "drift": drift,
             "values": values,
             "not_numbers": list(not_numbers),
         }
-        facts["failures"] = facts["failures"][:MOST_FAILURES]  # type: ignore[index]  # a list, as the line above made it
-        return Parsed(_outcome(counts), facts, _summary(reading, counts, drift))
+        facts["failures"] = facts["failures"][:MOST_FAILURES]  # type: ignore[index]  # set to a list above
+        return Parsed(_outcome(counts), facts, _summary(report, counts, drift))
 
     def speaks_of(self, facts: Facts) -> frozenset[str]:
-        """Return the metrics, and the columns whose drift was looked at."""
+        """Return the names of the metrics and of the columns checked for drift."""
         columns = as_mapping(as_mapping(facts["drift"])["columns"])
         return frozenset([*as_mapping(facts["values"]), *columns])
 
@@ -95,17 +92,17 @@ def _outcome(counts: Counter[str]) -> EvidenceOutcome:
         return EvidenceOutcome.ERROR
     if counts["fail"]:
         return EvidenceOutcome.FAIL
-    # Skipped tests and no tests are the same: nothing was asked.
+    # A report whose tests were all skipped is treated like one without tests.
     ran = counts["success"] + counts["warning"]
     return EvidenceOutcome.PASS if ran else EvidenceOutcome.INCONCLUSIVE
 
 
-def _summary(reading: Reading, counts: Counter[str], drift: Mapping[str, Json]) -> str:
+def _summary(report: Reading, counts: Counter[str], drift: Mapping[str, Json]) -> str:
     parts = [f"{counts[name]} {_SAID[name]}" for name in forms.STATUSES if counts[name]]
-    number = len(reading.tests)
-    about = "1 test" if number == 1 else f"{number} tests"
-    first = f"{about}: {', '.join(parts)}." if parts else "The report has no tests."
-    return f"{first} {_drift_in_words(drift)}".strip()
+    number = len(report.tests)
+    test_count = "1 test" if number == 1 else f"{number} tests"
+    test_summary = f"{test_count}: {', '.join(parts)}." if parts else "The report has no tests."
+    return f"{test_summary} {_drift_in_words(drift)}".strip()
 
 
 _SAID: Final = {
@@ -125,9 +122,9 @@ def _drift_in_words(drift: Mapping[str, Json]) -> str:
         return ""
     names = [clip(str(name), 40) for name in drifted[:_NAMED_IN_SUMMARY]]
     more = f" and {len(drifted) - len(names)} more" if len(drifted) > len(names) else ""
-    which = f": {', '.join(names)}{more}" if names else ""
-    open_ones = f", {len(undecided)} not decidable" if undecided else ""
-    return f"{len(drifted)} of {len(columns)} columns drifted{which}{open_ones}."
+    column_list = f": {', '.join(names)}{more}" if names else ""
+    undecided_note = f", {len(undecided)} undetermined" if undecided else ""
+    return f"{len(drifted)} of {len(columns)} columns drifted{column_list}{undecided_note}."
 
 
 def _failure(test: Test) -> dict[str, Json]:
@@ -138,22 +135,22 @@ def _failure(test: Test) -> dict[str, Json]:
     }
 
 
-def _drift(reading: Reading) -> dict[str, Json]:
+def _drift(report: Reading) -> dict[str, Json]:
     columns: dict[str, Json] = {}
     drifted: list[str] = []
     undecided: list[str] = []
-    for metric in reading.metrics:
+    for metric in report.metrics:
         if metric.kind != "ValueDrift":
             continue
         name = clip(forms.text(metric.settings.get("column")) or metric.name, LONGEST_NAME)
-        answer = _has_drifted(metric, reading.tests)
-        columns[name] = _column(metric) | ({} if answer is None else {"drifted": answer})
-        (undecided if answer is None else drifted if answer else []).append(name)
+        is_drifted = _has_drifted(metric, report.tests)
+        columns[name] = _column(metric) | ({} if is_drifted is None else {"drifted": is_drifted})
+        (undecided if is_drifted is None else drifted if is_drifted else []).append(name)
     return {
         "columns": columns,
         "drifted": list(drifted),
         "undecided": list(undecided),
-        **_dataset_drift(reading.metrics),
+        **_dataset_drift(report.metrics),
     }
 
 
@@ -166,21 +163,26 @@ def _column(metric: Metric) -> dict[str, Json]:
 
 
 def _has_drifted(metric: Metric, tests: Sequence[Test]) -> bool | None:
-    """Return what the report says of the column, else what its test says, else what the method means."""
+    """Return whether the column drifted, or None if unknown.
+
+    Uses the report's own flag, then the column's drift test, then the method's threshold.
+    """
     if metric.drifted is not None:
         return metric.drifted
-    own = [test for test in tests if test.id == "drift" and metric.id and test.about == metric.id]
-    said = {test.status for test in own}
-    if said & {"fail", "warning"}:
+    drift_tests = [
+        test for test in tests if test.id == "drift" and metric.id and test.about == metric.id
+    ]
+    statuses = {test.status for test in drift_tests}
+    if statuses & {"fail", "warning"}:
         return True
-    if said == {"success"}:
+    if statuses == {"success"}:
         return False
     method = forms.text(metric.settings.get("method"))
     return has_drifted(method, _number(metric.value), _number(metric.settings.get("threshold")))
 
 
 def _dataset_drift(metrics: Sequence[Metric]) -> dict[str, Json]:
-    """Return count, share and drift_share of the first metric about the data set, and what they mean."""
+    """Return `count`, `share`, `drift_share` and `dataset_drift` from the first dataset drift metric."""
     for metric in metrics:
         if metric.kind != "DriftedColumnsCount" or not isinstance(metric.value, Mapping):
             continue
@@ -189,55 +191,55 @@ def _dataset_drift(metrics: Sequence[Metric]) -> dict[str, Json]:
             "share": _number(metric.value.get("share")),
             "drift_share": _number(metric.settings.get("drift_share")),
         }
-        said: dict[str, Json] = {
+        facts: dict[str, Json] = {
             name: number for name, number in numbers.items() if number is not None
         }
         if numbers["share"] is not None and numbers["drift_share"] is not None:
-            said["dataset_drift"] = numbers["share"] >= numbers["drift_share"]
-        return said
+            facts["dataset_drift"] = numbers["share"] >= numbers["drift_share"]
+        return facts
     return {}
 
 
 def _values(metrics: Sequence[Metric]) -> tuple[dict[str, Json], list[str]]:
-    """Return the numbers by the metric's name, and the names of those that are no finite numbers."""
+    """Return the numeric values by metric name, and the names of the non-finite values."""
     values: dict[str, Json] = {}
     not_numbers: list[str] = []
     for metric in metrics:
         name = _not_taken(clip(metric.name, LONGEST_NAME), values)
-        read = _numbers(metric.value, name, not_numbers, depth=1)
-        if read is not None:
-            values[name] = read
+        numbers = _numbers(metric.value, name, not_numbers, depth=1)
+        if numbers is not None:
+            values[name] = numbers
     return values, not_numbers
 
 
 def _not_taken(name: str, values: Mapping[str, Json]) -> str:
-    """Return a name under which no value stands yet: a metric may be in a report several times."""
+    """Append a number to `name` if it is taken. A metric can appear several times in a report."""
     if name not in values:
         return name
-    again = (f"{name} ({number})" for number in count(2))
-    return next(each for each in again if each not in values)
+    candidates = (f"{name} ({number})" for number in count(2))
+    return next(candidate for candidate in candidates if candidate not in values)
 
 
-def _numbers(value: Json, where: str, not_numbers: list[str], *, depth: int) -> Json:
-    """Return the numbers in a value; None where there are none (tables are left out)."""
+def _numbers(value: Json, path: str, not_numbers: list[str], *, depth: int) -> Json:
+    """Return the numbers in a value, or None if there are none. Tables are skipped."""
     if isinstance(value, Mapping):
         if depth > 2:  # noqa: PLR2004 -- {counts: {label: number}}
             return None
-        kept = {
-            clip(label, LONGEST_NAME): read
+        by_label = {
+            clip(label, LONGEST_NAME): numbers
             for label, child in list(value.items())[:MOST_LABELS]
-            if (read := _numbers(child, f"{where}.{label}", not_numbers, depth=depth + 1))
+            if (numbers := _numbers(child, f"{path}.{label}", not_numbers, depth=depth + 1))
             is not None
         }
-        return kept or None
+        return by_label or None
     number = _number(value)
     if number is None and isinstance(value, float):
-        not_numbers.append(clip(where, LONGEST_NAME))
+        not_numbers.append(clip(path, LONGEST_NAME))
     return number
 
 
 def _number(value: Json) -> float | int | None:
-    """Return a finite number; None for everything else."""
+    """Return the value if it is a finite number, otherwise None."""
     if isinstance(value, bool) or not isinstance(value, int | float):
         return None
     return value if math.isfinite(value) else None

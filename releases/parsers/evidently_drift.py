@@ -1,7 +1,7 @@
-"""When Evidently calls a column drifted: it depends on the method, and the report does not say it.
+"""Evidently's drift rule for each statistical method, which its reports do not include.
 
-p-values drift when they are small, distances when they are large; some include the threshold itself. The
-table is read from Evidently 0.7.23; keys are the display names and the short names a user may pass.
+A small p-value or a large distance indicates drift, and some methods include the threshold itself.
+The table is based on Evidently 0.7.23. Its keys are the methods' display names and short names.
 """
 
 import operator
@@ -40,7 +40,7 @@ _BY_METHOD: Final[Mapping[str, _Compare]] = {
 
 
 def has_drifted(method: str, value: float | None, threshold: float | None) -> bool | None:
-    """Return whether that is drift; None where value and threshold do not decide it."""
+    """Return whether the value indicates drift, or None if the method or a number is unknown."""
     compare = _BY_METHOD.get(method)
     if compare is None or value is None or threshold is None:
         return None

@@ -1,8 +1,8 @@
-"""The forms in which Evidently writes what it found, brought into one.
+"""Normalizes Evidently's output formats.
 
-- report: ``Snapshot.save_json()`` since 0.7: ``metrics`` and ``tests``, no version, no time;
-- snapshot: ``Snapshot.dumps()`` since 0.7: ``metric_results`` with everything that a page needs;
-- legacy report and legacy tests: up to 0.6, and ``evidently.legacy`` since.
+- report: ``Snapshot.save_json()`` since 0.7, with ``metrics`` and ``tests`` but no version or time;
+- snapshot: ``Snapshot.dumps()`` since 0.7, with ``metric_results`` and rendering data;
+- legacy report and legacy tests: up to 0.6, and ``evidently.legacy`` in later versions.
 """
 
 from collections.abc import Iterator, Mapping
@@ -15,14 +15,14 @@ from releases.parsers.errors import EvidenceRejected
 _Object = Mapping[str, Json]
 STATUSES: Final = ("success", "warning", "fail", "error", "skipped")
 _NOT_EVIDENTLY: Final = (
-    "This is no Evidently report: it has neither metrics with metric_name and config (save_json of 0.7), "
-    "nor metric_results (dumps of 0.7), nor version with metrics or tests (up to 0.6)."
+    "The file is not an Evidently report. Upload the output of save_json() or dumps() from "
+    "Evidently 0.7, or a JSON report or test suite from 0.6 or earlier."
 )
 
 
 @dataclass(frozen=True, slots=True)
 class Test:
-    """One test and how it ended; ``about`` is the id of the metric it asks about."""
+    """A test result. ``metric_id`` identifies the metric under test."""
 
     name: str
     said: str
@@ -33,7 +33,7 @@ class Test:
 
 @dataclass(frozen=True, slots=True)
 class Metric:
-    """One metric with its settings; ``drifted`` where the report itself says so."""
+    """A metric and its settings. ``drifted`` is set if the report states it."""
 
     id: str
     name: str
@@ -45,7 +45,7 @@ class Metric:
 
 @dataclass(frozen=True, slots=True)
 class Reading:
-    """What one file says."""
+    """The normalized contents of an Evidently file."""
 
     form: str
     metrics: tuple[Metric, ...]
@@ -54,7 +54,7 @@ class Reading:
 
 
 def read(document: Json) -> Reading:
-    """Return what the file says; raise EvidenceRejected for one that Evidently did not write."""
+    """Parse an Evidently document. Raise EvidenceRejected for any other JSON."""
     if not isinstance(document, Mapping):
         raise EvidenceRejected(_NOT_EVIDENTLY)
     if isinstance(document.get("metric_results"), Mapping):
@@ -71,20 +71,20 @@ def read(document: Json) -> Reading:
 
 def _report(document: _Object) -> Reading:
     metrics = []
-    for each in objects(document["metrics"], "metrics"):
-        settings = each.get("config")
-        if not isinstance(settings, Mapping) or not isinstance(each.get("metric_name"), str):
+    for entry in objects(document["metrics"], "metrics"):
+        settings = entry.get("config")
+        if not isinstance(settings, Mapping) or not isinstance(entry.get("metric_name"), str):
             raise EvidenceRejected(_NOT_EVIDENTLY)
         metrics.append(
             Metric(
-                id=text(each.get("id")),
-                name=text(each.get("metric_name")),
+                id=text(entry.get("id")),
+                name=text(entry.get("metric_name")),
                 kind=text(settings.get("type")).rpartition(":")[2],
-                value=each.get("value"),
+                value=entry.get("value"),
                 settings=settings,
             )
         )
-    tests = tuple(_test(each) for each in objects(document["tests"], "tests"))
+    tests = tuple(_test(entry) for entry in objects(document["tests"], "tests"))
     return Reading("report", tuple(metrics), tests)
 
 
@@ -94,27 +94,27 @@ def _snapshot(document: _Object) -> Reading:
     tests: list[Test] = []
     for key, result in results.items() if isinstance(results, Mapping) else ():
         if not isinstance(result, Mapping):
-            raise EvidenceRejected(f"metric_results.{key[:60]} is no object.")
-        where = _object(_object(result.get("metric_value_location")).get("metric"))
-        settings = _object(where.get("params"))
+            raise EvidenceRejected(f"metric_results.{key[:60]} must be an object.")
+        location = _object(_object(result.get("metric_value_location")).get("metric"))
+        settings = _object(location.get("params"))
         kind = text(settings.get("type")).rpartition(":")[2]
         metrics.append(Metric(key, _name_of(kind, settings), kind, _value_of(result), settings))
-        tests += [_test(each) for each in objects(result.get("tests", []), "tests")]
+        tests += [_test(entry) for entry in objects(result.get("tests", []), "tests")]
     return Reading("snapshot", tuple(metrics), tuple(tests), text(document.get("timestamp")))
 
 
 def _name_of(kind: str, settings: _Object) -> str:
-    """Return the metric's name as ``save_json`` writes it, for the commonest settings."""
-    said = ",".join(
+    """Build the metric name that ``save_json`` would write, for the most common settings."""
+    arguments = ",".join(
         f"{name}={','.join(map(str, value)) if isinstance(value, list) else value}"
         for name, value in settings.items()
         if name != "type" and value is not None and not isinstance(value, Mapping)
     )
-    return f"{kind}({said})"
+    return f"{kind}({arguments})"
 
 
 def _value_of(result: _Object) -> Json:
-    """Return the value in the shape in which ``save_json`` writes it."""
+    """Return the value in the structure that ``save_json`` would write."""
     if "value" in result:
         return result["value"]
     parts = {
@@ -123,8 +123,8 @@ def _value_of(result: _Object) -> Json:
         if name in {"count", "share", "mean", "std", "counts", "shares", "values"}
         and isinstance(child, Mapping)
     }
-    only = parts.get("values")
-    return only if isinstance(only, Mapping) and len(parts) == 1 else parts
+    values = parts.get("values")
+    return values if isinstance(values, Mapping) and len(parts) == 1 else parts
 
 
 def _inner(value: Json) -> Json:
@@ -134,14 +134,14 @@ def _inner(value: Json) -> Json:
 def _legacy_report(document: _Object) -> Reading:
     metrics = [
         metric
-        for each in objects(document["metrics"], "metrics")
-        for metric in _legacy_metrics(each)
+        for entry in objects(document["metrics"], "metrics")
+        for metric in _legacy_metrics(entry)
     ]
     return Reading("legacy report", tuple(metrics), (), text(document.get("timestamp")))
 
 
-def _legacy_metrics(each: _Object) -> Iterator[Metric]:
-    kind, result = each.get("metric"), each.get("result")
+def _legacy_metrics(entry: _Object) -> Iterator[Metric]:
+    kind, result = entry.get("metric"), entry.get("result")
     if not isinstance(kind, str) or not isinstance(result, Mapping):
         raise EvidenceRejected(_NOT_EVIDENTLY)
     if kind == "DatasetDriftMetric":
@@ -163,14 +163,14 @@ def _legacy_metrics(each: _Object) -> Iterator[Metric]:
     if "current" not in result:
         yield Metric("", kind, kind, numbers)
         return
-    # The numbers beside it are settings: the quantile that was asked for, the ends of a range.
-    asked = {"column": result["column_name"]} if "column_name" in result else {}
-    name = _name_of(kind, {**asked, **numbers}) if asked else kind
+    # The sibling numbers are settings, such as the requested quantile or the bounds of a range.
+    column_setting = {"column": result["column_name"]} if "column_name" in result else {}
+    name = _name_of(kind, {**column_setting, **numbers}) if column_setting else kind
     yield Metric("", name, kind, _legacy_value(result["current"]))
 
 
 def _legacy_value(current: Json) -> Json:
-    """Return the value itself; since 0.4 it stands in an object of its own."""
+    """Unwrap the value, which Evidently 0.4 and later nest in an object."""
     if isinstance(current, Mapping) and current.keys() == {"value"}:
         return current["value"]
     return current
@@ -196,11 +196,13 @@ def _legacy_column(name: str, column: _Object) -> Metric:
 def _legacy_tests(document: _Object) -> Reading:
     if not isinstance(document.get("summary"), Mapping):
         raise EvidenceRejected(_NOT_EVIDENTLY)
-    listed = list(objects(document["tests"], "tests"))
+    entries = list(objects(document["tests"], "tests"))
     columns = {
-        name: _legacy_column(name, drift) for each in listed for name, drift in _drift_asked(each)
+        name: _legacy_column(name, drift)
+        for entry in entries
+        for name, drift in _drift_asked(entry)
     }
-    tests = tuple(_test(each) for each in listed)
+    tests = tuple(_test(entry) for entry in entries)
     declared = _object(_object(document["summary"]).get("by_status"))
     has_failure = any(test.status in {"fail", "error"} for test in tests)
     if (declared.get("FAIL") or declared.get("ERROR")) and not has_failure:
@@ -211,12 +213,14 @@ def _legacy_tests(document: _Object) -> Reading:
 
 
 def _drift_asked(test: _Object) -> Iterator[tuple[str, _Object]]:
-    """Yield the columns whose drift a test was about: one, or all that it counted, and what it saw."""
-    given = _object(test.get("parameters"))
-    counted = _object(given.get("features"))
-    one = {text(given["column_name"]): given} if "column_name" in given else {}
-    for name, said in {**counted, **one}.items():
-        column = _object(said)
+    """Yield the name and drift result of each column that a legacy test covers."""
+    parameters = _object(test.get("parameters"))
+    features = _object(parameters.get("features"))
+    single_column = (
+        {text(parameters["column_name"]): parameters} if "column_name" in parameters else {}
+    )
+    for name, result in {**features, **single_column}.items():
+        column = _object(result)
         if "detected" in column:
             yield (
                 name,
@@ -229,34 +233,34 @@ def _drift_asked(test: _Object) -> Iterator[tuple[str, _Object]]:
             )
 
 
-def _test(each: _Object) -> Test:
-    status = text(each.get("status")).lower()
+def _test(entry: _Object) -> Test:
+    status = text(entry.get("status")).lower()
     if status not in STATUSES:
         raise EvidenceRejected(
-            f"A test has the status {status[:40] or 'nothing'}; Evidently's are"
-            f" {', '.join(STATUSES)}."
+            f"A test has the unknown status {status[:40] or '(empty)'}. Expected one of: "
+            f"{', '.join(STATUSES)}."
         )
     return Test(
-        name=text(each.get("name")),
-        said=text(each.get("description")),
+        name=text(entry.get("name")),
+        said=text(entry.get("description")),
         status=status,
-        id=text(each.get("id")),
-        about=text(_object(each.get("metric_config")).get("metric_id")),
+        id=text(entry.get("id")),
+        about=text(_object(entry.get("metric_config")).get("metric_id")),
     )
 
 
-def objects(value: Json, where: str) -> Iterator[_Object]:
-    """Yield the objects of a list; raise EvidenceRejected for anything else."""
+def objects(value: Json, field_name: str) -> Iterator[_Object]:
+    """Yield the objects in a list. Raise EvidenceRejected if a value has another type."""
     if not isinstance(value, list):
-        raise EvidenceRejected(f"{where} is no list.")
-    for each in value:
-        if not isinstance(each, Mapping):
-            raise EvidenceRejected(f"{where} has an entry that is no object.")
-        yield each
+        raise EvidenceRejected(f"{field_name} must be a list.")
+    for entry in value:
+        if not isinstance(entry, Mapping):
+            raise EvidenceRejected(f"Every entry of {field_name} must be an object.")
+        yield entry
 
 
 def text(value: Json) -> str:
-    """Return a text; empty for what is none."""
+    """Return the value if it is a string, otherwise an empty string."""
     return value if isinstance(value, str) else ""
 
 

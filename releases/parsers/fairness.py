@@ -1,7 +1,7 @@
-"""Fairness by slices, `gatehouse.fairness/v1`: what a model does to each group, counted and never row by row.
+"""Parser for `gatehouse.fairness/v1`: aggregated model metrics per group, never individual rows.
 
-The portal compares the groups itself: for every attribute and metric the lowest and the highest value,
-their ratio and their difference. Nobody has to believe a ratio that somebody else computed.
+Gatehouse compares the groups itself instead of trusting uploaded ratios. For each attribute and
+metric it computes the lowest and highest value, their ratio and their difference.
 """
 
 import math
@@ -26,7 +26,7 @@ LARGEST: Final = 1024 * 1024
 MOST_SLICES: Final = 500
 MOST_METRICS: Final = 50
 LONGEST_TEXT: Final = 100
-#: Shares of a group: they lie between 0 and 1.
+# Metrics that must be between 0 and 1.
 RATES: Final = frozenset(
     {"selection_rate", "tpr", "fpr", "tnr", "fnr", "accuracy", "precision", "recall", "prevalence"}
 )
@@ -53,38 +53,38 @@ class _Slice:
 
 
 class FairnessParser(Kind):
-    """Facts: model, dataset, reference, slices, attributes, lowest_n, undefined.
+    """The `fairness` evidence kind.
 
-    `attributes` holds per attribute its number of `slices`, `lowest_n`, and in `metrics` per metric
-    `lowest`, `highest`, `ratio`, `difference`, `lowest_slice` and `highest_slice`.
+    For each attribute, the `attributes` fact has `slices`, `lowest_n` and `metrics`. Each metric
+    has `lowest`, `highest`, `ratio`, `difference`, `lowest_slice` and `highest_slice`.
     """
 
     kind = "fairness"
     version = "1"
-    title = "Fairness by slices"
+    title = "Fairness metrics"
     report = "fairness report"
-    hint = "Fairness: what a model does to each group"
+    hint = "Fairness: model metrics for each group"
     facts = {
-        "slices": "as sent",
+        "slices": "the slices, as uploaded",
         "attributes": "by attribute: slices, lowest_n and metrics",
-        "lowest_n": "cases of the smallest group",
-        "model": "as sent",
-        "dataset": "as sent",
-        "reference": "as sent",
+        "lowest_n": "sample count of the smallest slice",
+        "model": "the model name, as uploaded",
+        "dataset": "the dataset, as uploaded",
+        "reference": "the reference group, as uploaded",
         "undefined": "metrics without a value",
     }
     facts_for_rules = frozenset({"attributes"})
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether it says so itself."""
         return look.members.get("schema") == SCHEMA
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return the slices of `stream`; raise EvidenceRejected for anything else."""
         document = read_json(stream, limit=min(limit, LARGEST), finite=False)
         if not isinstance(document, Mapping) or document.get("schema") != SCHEMA:
-            raise EvidenceRejected(f'A fairness report is a JSON object with "schema": "{SCHEMA}".')
-        _no_others(document, _MEMBERS, "A fairness report")
+            raise EvidenceRejected(
+                f'A fairness report must be a JSON object with "schema": "{SCHEMA}".'
+            )
+        _no_others(document, _MEMBERS, "The fairness report")
         undefined: list[str] = []
         slices = _slices(document.get("slices"), undefined)
         attributes = _attributes(slices)
@@ -92,120 +92,126 @@ class FairnessParser(Kind):
             "model": _text(document.get("model", ""), "model"),
             "dataset": _texts(document.get("dataset"), "dataset", ("name", "digest")),
             "reference": _texts(document.get("reference"), "reference", ("attribute", "value")),
-            "slices": [each.facts() for each in slices],
+            "slices": [group.facts() for group in slices],
             "attributes": attributes,
             "undefined": list(undefined),
         }
         if slices:
-            facts["lowest_n"] = min(each.n for each in slices)
+            facts["lowest_n"] = min(group.n for group in slices)
         return Parsed(_outcome(slices, attributes), facts, _summary(slices, attributes))
 
     def speaks_of(self, facts: Facts) -> frozenset[str]:
-        """Return the attributes."""
+        """Return the attribute names."""
         return frozenset(as_mapping(facts["attributes"]))
 
 
 def _outcome(slices: Sequence[_Slice], attributes: Mapping[str, Json]) -> EvidenceOutcome:
-    """Whether the differences are acceptable is for policies to say; the report only has to have some."""
+    """Pass if the report has slices to compare. Policies decide which differences are acceptable."""
     compared = any(len(_of(slices, name)) > 1 for name in attributes)
-    measured = any(each.metrics for each in slices)
+    measured = any(group.metrics for group in slices)
     return EvidenceOutcome.PASS if compared and measured else EvidenceOutcome.INCONCLUSIVE
 
 
 def _summary(slices: Sequence[_Slice], attributes: Mapping[str, Json]) -> str:
     if not slices:
-        return "The report has no slice: nothing was measured."
+        return "The report has no slices, so nothing was measured."
     count = "1 slice" if len(slices) == 1 else f"{len(slices)} slices"
     names = list(attributes)
-    shown = ", ".join(clip(name, 40) for name in names[:_NAMED_IN_SUMMARY])
+    name_list = ", ".join(clip(name, 40) for name in names[:_NAMED_IN_SUMMARY])
     more = f" and {len(names) - _NAMED_IN_SUMMARY} more" if len(names) > _NAMED_IN_SUMMARY else ""
-    least = min(each.n for each in slices)
-    sentence = f"{count} by {shown}{more}; the smallest has {least} cases."
-    if not any(each.metrics for each in slices):
-        return f"{sentence} None of them has a number."
+    min_samples = min(group.n for group in slices)
+    summary = f"{count} by {name_list}{more}; the smallest has {min_samples} samples."
+    if not any(group.metrics for group in slices):
+        return f"{summary} No slice has a metric value."
     if all(len(_of(slices, name)) == 1 for name in attributes):
-        return f"{sentence} With one slice per attribute there is nothing to compare."
-    return sentence
+        return f"{summary} Each attribute has only one slice, so there is nothing to compare."
+    return summary
 
 
-def _slices(listed: Json, undefined: list[str]) -> list[_Slice]:
-    if not isinstance(listed, list):
-        raise EvidenceRejected("A fairness report has a list named slices.")
-    if len(listed) > MOST_SLICES:
+def _slices(entries: Json, undefined: list[str]) -> list[_Slice]:
+    if not isinstance(entries, list):
+        raise EvidenceRejected("A fairness report must have a list named slices.")
+    if len(entries) > MOST_SLICES:
         raise EvidenceRejected(f"The report has more than {MOST_SLICES} slices.")
-    slices = [_slice(each, index, undefined) for index, each in enumerate(listed)]
+    slices = [_slice(group, index, undefined) for index, group in enumerate(entries)]
     seen: set[tuple[str, str]] = set()
-    for each in slices:
-        if (each.attribute, each.value) in seen:
+    for group in slices:
+        if (group.attribute, group.value) in seen:
             raise EvidenceRejected(
-                f"The slice {clip(each.attribute, 60)}={clip(each.value, 60)} is there twice."
+                f"The slice {clip(group.attribute, 60)}={clip(group.value, 60)} is listed twice."
             )
-        seen.add((each.attribute, each.value))
+        seen.add((group.attribute, group.value))
     return slices
 
 
-def _slice(listed: Json, index: int, undefined: list[str]) -> _Slice:
-    where = f"slices[{index}]"
-    if not isinstance(listed, Mapping):
-        raise EvidenceRejected(f"{where} is no object with attribute, value, n and metrics.")
-    _no_others(listed, _OF_SLICE, where)
-    attribute = _text(listed.get("attribute"), f"{where}.attribute", required=True)
-    value = _text(listed.get("value"), f"{where}.value", required=True)
-    n = listed.get("n")
+def _slice(entry: Json, index: int, undefined: list[str]) -> _Slice:
+    path = f"slices[{index}]"
+    if not isinstance(entry, Mapping):
+        raise EvidenceRejected(f"{path} must be an object with attribute, value, n and metrics.")
+    _no_others(entry, _OF_SLICE, path)
+    attribute = _text(entry.get("attribute"), f"{path}.attribute", required=True)
+    value = _text(entry.get("value"), f"{path}.value", required=True)
+    n = entry.get("n")
     if isinstance(n, bool) or not isinstance(n, int) or n < 0:
-        raise EvidenceRejected(f"{where}.n is not a number of cases: a whole number, 0 or more.")
-    metrics = listed.get("metrics")
+        raise EvidenceRejected(f"{path}.n must be the sample count, as a non-negative integer.")
+    metrics = entry.get("metrics")
     if not isinstance(metrics, Mapping) or len(metrics) > MOST_METRICS:
         raise EvidenceRejected(
-            f"{where}.metrics is no object of at most {MOST_METRICS} names and numbers."
+            f"{path}.metrics must be an object with at most {MOST_METRICS} numeric values."
         )
     numbers: dict[str, float] = {}
     for name, number in metrics.items():
-        read = _number(name, number, where)
-        if read is None:
+        parsed = _number(name, number, path)
+        if parsed is None:
             undefined.append(f"{name} of {attribute}={value}")
         else:
-            numbers[name] = read
+            numbers[name] = parsed
     return _Slice(attribute, value, n, numbers)
 
 
-def _number(name: str, number: Json, where: str) -> float | None:
-    """Return the value; None where the tool says that there is none (null or NaN)."""
+def _number(name: str, number: Json, path: str) -> float | None:
+    """Validate a metric and return its value, or None if it is null or NaN."""
     if not METRIC_NAME.fullmatch(name):
         raise EvidenceRejected(
-            f"{where} has the metric {clip(ascii(name), 60)}; names have letters, digits and "
-            "underscores and do not start with a digit."
+            f"{path} has the invalid metric name {clip(ascii(name), 60)}. Use letters, digits and "
+            "underscores, and do not start with a digit."
         )
     if number is None or (isinstance(number, float) and math.isnan(number)):
         return None
     if isinstance(number, bool) or not isinstance(number, int | float):
-        raise EvidenceRejected(f"{where}.metrics.{name} is no number.")
+        raise EvidenceRejected(f"{path}.metrics.{name} must be a number.")
     if math.isinf(number) or (name in RATES and not 0 <= number <= 1):
-        raise EvidenceRejected(f"{where}.metrics.{name} is {number}; a rate lies between 0 and 1.")
+        raise EvidenceRejected(
+            f"{path}.metrics.{name} is {number}. Values must be finite, and rates must be between 0 and 1."
+        )
     return float(number)
 
 
 def _attributes(slices: Sequence[_Slice]) -> dict[str, Json]:
-    names = dict.fromkeys(each.attribute for each in slices)
+    names = dict.fromkeys(group.attribute for group in slices)
     return {name: _attribute(_of(slices, name)) for name in names}
 
 
 def _attribute(slices: Sequence[_Slice]) -> dict[str, Json]:
     values: dict[str, list[tuple[float, str]]] = defaultdict(list)
-    for each in slices:
-        for name, number in each.metrics.items():
-            values[name].append((number, each.value))
-    spreads = {name: _spread(found) for name, found in values.items() if len(found) > 1}
+    for group in slices:
+        for name, number in group.metrics.items():
+            values[name].append((number, group.value))
+    spreads = {
+        name: _spread(measurements)
+        for name, measurements in values.items()
+        if len(measurements) > 1
+    }
     return {
         "slices": len(slices),
-        "lowest_n": min(each.n for each in slices),
+        "lowest_n": min(group.n for group in slices),
         "metrics": spreads,
     }
 
 
-def _spread(found: Iterable[tuple[float, str]]) -> dict[str, Json]:
-    """Return lowest and highest, and the ratio where the highest is above zero."""
-    ordered = sorted(found)
+def _spread(measurements: Iterable[tuple[float, str]]) -> dict[str, Json]:
+    """Return the lowest and highest value, their difference and, if defined, their ratio."""
+    ordered = sorted(measurements)
     (lowest, lowest_slice), (highest, highest_slice) = ordered[0], ordered[-1]
     spread: dict[str, Json] = {
         "lowest": lowest,
@@ -215,35 +221,37 @@ def _spread(found: Iterable[tuple[float, str]]) -> dict[str, Json]:
         "highest_slice": highest_slice,
     }
     if highest > 0:
-        # Cut off, never rounded up: 0.7999999 is below four fifths. As decimals, so that 0.56 of 0.7 is 0.8.
+        # Round down so that 0.7999999 fails the four-fifths rule. Use Decimal so that 0.56 / 0.7 is
+        # exactly 0.8.
         ratio = Decimal(repr(lowest)) / Decimal(repr(highest))
         spread["ratio"] = float(ratio.quantize(Decimal("1e-6"), ROUND_FLOOR))
     return spread
 
 
 def _of(slices: Iterable[_Slice], attribute: str) -> list[_Slice]:
-    return [each for each in slices if each.attribute == attribute]
+    return [group for group in slices if group.attribute == attribute]
 
 
-def _no_others(holder: Mapping[str, Json], known: frozenset[str], what: str) -> None:
-    """Refuse members that are not known: that is also how rows about people would arrive."""
-    for name in holder:
-        if name not in known:
+def _no_others(fields: Mapping[str, Json], allowed: frozenset[str], label: str) -> None:
+    """Reject unknown fields. This also prevents uploads of row-level personal data."""
+    for name in fields:
+        if name not in allowed:
             raise EvidenceRejected(
-                f"{what} has no member {clip(ascii(name), 60)}; it has {', '.join(sorted(known))}."
+                f"{label} has the unknown field {clip(ascii(name), 60)}. Allowed fields: "
+                f"{', '.join(sorted(allowed))}."
             )
 
 
-def _texts(value: Json, where: str, names: tuple[str, ...]) -> dict[str, Json]:
+def _texts(value: Json, path: str, names: tuple[str, ...]) -> dict[str, Json]:
     if value is None:
         return {}
     if not isinstance(value, Mapping):
-        raise EvidenceRejected(f"{where} is no object with {' and '.join(names)}.")
-    _no_others(value, frozenset(names), where)
-    return {name: _text(value[name], f"{where}.{name}") for name in names if name in value}
+        raise EvidenceRejected(f"{path} must be an object with {' and '.join(names)}.")
+    _no_others(value, frozenset(names), path)
+    return {name: _text(value[name], f"{path}.{name}") for name in names if name in value}
 
 
-def _text(value: Json, where: str, *, required: bool = False) -> str:
+def _text(value: Json, path: str, *, required: bool = False) -> str:
     if not isinstance(value, str) or len(value) > LONGEST_TEXT or (required and not value.strip()):
-        raise EvidenceRejected(f"{where} is no text of at most {LONGEST_TEXT} characters.")
+        raise EvidenceRejected(f"{path} must be a string of at most {LONGEST_TEXT} characters.")
     return value

@@ -1,7 +1,7 @@
-"""Great Expectations: the result of a suite or of a checkpoint, from 0.9 to 1.x.
+"""Parser for Great Expectations suite and checkpoint results, versions 0.9 to 1.x.
 
-Counted from the expectations themselves. The values of the data that a result quotes are left out of the
-facts: they may be personal, and no gate needs them.
+Counts are computed from the individual expectations. Data values quoted in a result are left out of
+the facts because they may be personal data and no gate needs them.
 """
 
 import math
@@ -34,8 +34,8 @@ MOST_FAILURES: Final = 50
 LONGEST_NAME: Final = 200
 _COUNTS: Final = ("expectations", "successful", "failed", "errors")
 _NOT_GX: Final = (
-    "This is no result of Great Expectations: it has no success, statistics and results (of a suite), and no"
-    " validation_results or run_results (of a checkpoint)."
+    "The file is not a Great Expectations result. Expected success with statistics and results "
+    "(suite), or with validation_results or run_results (checkpoint)."
 )
 
 
@@ -54,27 +54,27 @@ class _Expectation:
 
 
 class GreatExpectationsParser(Kind):
-    """Facts: form, expectations, successful, failed, errors, declared, success, failures, columns."""
+    """The `great_expectations` evidence kind: data validation results."""
 
     kind = "great_expectations"
     version = "3"
     title = "Great Expectations"
     report = "Great Expectations result"
-    hint = "Great Expectations: whether the data is as it should be"
+    hint = "Great Expectations: data validation results"
     facts = {
-        "expectations": "how many",
-        "successful": "that held",
-        "failed": "that did not",
-        "errors": "that raised an error",
-        "columns": "by column: held and failed",
-        "failures": "the first 50",
-        "success": "what the result says itself",
-        "declared": "its own totals",
+        "expectations": "number of expectations",
+        "successful": "number of passed expectations",
+        "failed": "number of failed expectations",
+        "errors": "number of expectations that raised an error",
+        "columns": "passed (held) and failed counts by column",
+        "failures": "the first 50 failures",
+        "success": "the success flag stated in the result",
+        "declared": "number of expectations stated in the result's statistics",
     }
     presets = (
         Preset(
             "data",
-            "The data is as expected",
+            "All data expectations passed",
             "evidence.failed == 0 && evidence.errors == 0",
         ),
     )
@@ -83,7 +83,6 @@ class GreatExpectationsParser(Kind):
     lists_failures = True
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether it is a suite's result or a checkpoint's."""
         names = look.members.keys()
         return "success" in names and (
             {"statistics", "results"} <= names
@@ -91,22 +90,21 @@ class GreatExpectationsParser(Kind):
         )
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return the expectations of `stream`; raise EvidenceRejected for what is no such result."""
         document = read_json_of_a_tool(stream, limit=min(limit, LARGEST))
         if not isinstance(document, Mapping) or not isinstance(document.get("success"), bool):
             raise EvidenceRejected(_NOT_GX)
         form, suites = _suites(document)
-        expectations = [each for suite in suites for each in _expectations(suite)]
+        expectations = [entry for suite in suites for entry in _expectations(suite)]
         if len(expectations) > MOST_EXPECTATIONS:
             raise EvidenceRejected(f"The result has more than {MOST_EXPECTATIONS} expectations.")
         declared = sum(_declared(suite) for suite in suites)
-        said_success = bool(document["success"])
+        reported_success = bool(document["success"])
         facts = _facts(expectations) | {
             "form": form,
             "declared": declared,
-            "success": said_success,
+            "success": reported_success,
         }
-        outcome = _outcome(expectations, declared, said_success=said_success)
+        outcome = _outcome(expectations, declared, said_success=reported_success)
         name = ", ".join(dict.fromkeys(filter(None, map(_name, suites))))
         summary = _summary(expectations, declared, outcome)
         return Parsed(
@@ -118,42 +116,41 @@ class GreatExpectationsParser(Kind):
         )
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
-        """Return the sum."""
         columns: dict[str, dict[str, int]] = {}
         failures: list[Json] = []
-        for each in reports:
-            failures += as_list(each.facts["failures"])
-            for name, counted in as_mapping(each.facts["columns"]).items():
+        for report in reports:
+            failures += as_list(report.facts["failures"])
+            for name, column_counts in as_mapping(report.facts["columns"]).items():
                 column = columns.setdefault(name, {"held": 0, "failed": 0})
-                for word, number in as_mapping(counted).items():
-                    column[word] += number if isinstance(number, int) else 0
+                for label, number in as_mapping(column_counts).items():
+                    column[label] += number if isinstance(number, int) else 0
         facts = summed(reports, (*_COUNTS, "declared")) | {
             "columns": columns,
             "failures": failures[:MOST_FAILURES],
-            "form": ", ".join(sorted({str(each.facts["form"]) for each in reports})),
-            "success": all(each.facts["success"] for each in reports),
+            "form": ", ".join(sorted({str(report.facts["form"]) for report in reports})),
+            "success": all(report.facts["success"] for report in reports),
         }
         return [Parsed(worst(reports), facts, summaries(reports), name_of_all(reports))]
 
 
 def _name(suite: _Object) -> str:
-    """Return what was asked of what: the suite, and the table or file."""
+    """Return the suite name, with the data asset name if there is one."""
     meta = _object(suite.get("meta"))
-    asked = _text(suite.get("suite_name")) or _text(meta.get("expectation_suite_name"))
+    suite_name = _text(suite.get("suite_name")) or _text(meta.get("expectation_suite_name"))
     batch = _object(meta.get("active_batch_definition"))
-    about = _text(batch.get("data_asset_name")) or _text(meta.get("data_asset_name"))
-    return f"{asked} on {about}" if asked and about else asked
+    asset_name = _text(batch.get("data_asset_name")) or _text(meta.get("data_asset_name"))
+    return f"{suite_name} on {asset_name}" if suite_name and asset_name else suite_name
 
 
 def _suites(document: _Object) -> tuple[str, list[_Object]]:
-    described = document.get("validation_results")
-    if isinstance(described, list):
-        return "checkpoint", [_suite(each) for each in described]
-    ran = document.get("run_results")
-    if isinstance(ran, Mapping):
-        # By the identifier of each; before 0.13 the result stood there itself.
+    validation_results = document.get("validation_results")
+    if isinstance(validation_results, list):
+        return "checkpoint", [_suite(entry) for entry in validation_results]
+    run_results = document.get("run_results")
+    if isinstance(run_results, Mapping):
+        # Results are keyed by identifier. Before 0.13 they had no `validation_result` wrapper.
         return "checkpoint", [
-            _suite(_object(each).get("validation_result", each)) for each in ran.values()
+            _suite(_object(entry).get("validation_result", entry)) for entry in run_results.values()
         ]
     return "suite", [_suite(document)]
 
@@ -169,38 +166,39 @@ def _suite(value: Json) -> _Object:
 
 
 def _expectations(suite: _Object) -> Iterator[_Expectation]:
-    listed = suite.get("results", suite.get("expectations"))
-    for each in listed if isinstance(listed, list) else ():
-        if not isinstance(each, Mapping) or not isinstance(each.get("success"), bool):
-            raise EvidenceRejected("An expectation in the result does not say whether it held.")
-        # 1.x: expectation_config.type; 0.18: expectation_config.expectation_type; described: at the top.
-        asked = _object(each.get("expectation_config")) or each
-        kind = _text(asked.get("type")) or _text(asked.get("expectation_type"))
+    entries = suite.get("results", suite.get("expectations"))
+    for entry in entries if isinstance(entries, list) else ():
+        if not isinstance(entry, Mapping) or not isinstance(entry.get("success"), bool):
+            raise EvidenceRejected("An expectation in the result has no boolean success field.")
+        # The type is in expectation_config.type (1.x), expectation_config.expectation_type (0.18),
+        # or at the top level (`describe()` output).
+        config = _object(entry.get("expectation_config")) or entry
+        kind = _text(config.get("type")) or _text(config.get("expectation_type"))
         if not kind:
             raise EvidenceRejected("An expectation in the result has no type.")
         yield _Expectation(
             kind=kind,
-            column=_text(_object(asked.get("kwargs")).get("column")),
-            held=each["success"] is True,
-            raised=_raised(each.get("exception_info")),
-            unexpected_percent=_percent(_object(each.get("result")).get("unexpected_percent")),
-            severity=_text(asked.get("severity")),
+            column=_text(_object(config.get("kwargs")).get("column")),
+            held=entry["success"] is True,
+            raised=_raised(entry.get("exception_info")),
+            unexpected_percent=_percent(_object(entry.get("result")).get("unexpected_percent")),
+            severity=_text(config.get("severity")),
         )
 
 
 def _percent(value: Json) -> float | None:
     if isinstance(value, bool) or not isinstance(value, int | float):
         return None
-    # NaN is neither above nor below anything.
+    # The range check also rejects NaN.
     return value if 0 <= value <= 100 else None  # noqa: PLR2004 -- per cent
 
 
 def _raised(info: Json) -> bool:
-    """Return whether it could not be computed; 1.x nests the answer below the metric's id."""
+    """Return whether the expectation raised an exception. Version 1.x nests this under the metric ID."""
     if not isinstance(info, Mapping):
         return False
     return info.get("raised_exception") is True or any(
-        _object(each).get("raised_exception") is True for each in info.values()
+        _object(entry).get("raised_exception") is True for entry in info.values()
     )
 
 
@@ -214,79 +212,84 @@ def _declared(suite: _Object) -> int:
 def _outcome(
     expectations: Sequence[_Expectation], declared: int, *, said_success: bool
 ) -> EvidenceOutcome:
-    if any(each.raised for each in expectations):
+    if any(expectation.raised for expectation in expectations):
         return EvidenceOutcome.ERROR
-    if any(not each.held for each in expectations):
+    if any(not expectation.held for expectation in expectations):
         return EvidenceOutcome.FAIL
     if not expectations or declared != len(expectations):
         return EvidenceOutcome.INCONCLUSIVE
-    # A gate that reads the counts would pass a `fail` in which every expectation held.
+    # Use `error`, not `fail`: a gate that checks the counts would pass because no expectation
+    # failed.
     return EvidenceOutcome.PASS if said_success else EvidenceOutcome.ERROR
 
 
 def _summary(expectations: Sequence[_Expectation], declared: int, outcome: EvidenceOutcome) -> str:
     if not expectations:
-        more = f" The totals declare {declared}; it shows none." if declared else ""
-        return f"The result holds no expectation: nothing was checked.{more}"
-    raised = sum(each.raised for each in expectations)
-    held = sum(each.held for each in expectations)
+        more = f" Its statistics count {declared}, but none are listed." if declared else ""
+        return f"The result contains no expectations, so nothing was checked.{more}"
+    raised = sum(expectation.raised for expectation in expectations)
+    passed = sum(expectation.held for expectation in expectations)
     counts = [
-        f"{count} {word}"
-        for count, word in (
-            (held, "held"),
-            (len(expectations) - held - raised, "did not hold"),
-            (raised, "could not be computed"),
+        f"{count} {label}"
+        for count, label in (
+            (passed, "passed"),
+            (len(expectations) - passed - raised, "failed"),
+            (raised, "raised an error"),
         )
         if count
     ]
     number = len(expectations)
-    about = "1 expectation" if number == 1 else f"{number} expectations"
-    sentence = f"{about}: {', '.join(counts)}."
+    total = "1 expectation" if number == 1 else f"{number} expectations"
+    summary = f"{total}: {', '.join(counts)}."
     if outcome == EvidenceOutcome.INCONCLUSIVE:
-        return f"{sentence} The totals declare {declared}: something was lost on the way."
+        return f"{summary} The statistics count {declared}, so the result is incomplete."
     if outcome == EvidenceOutcome.ERROR and not raised:
-        return f"{sentence} The result itself reports success: false."
-    return sentence
+        return f"{summary} The result itself reports success: false."
+    return summary
 
 
 def _facts(expectations: Sequence[_Expectation]) -> dict[str, Json]:
-    raised = sum(each.raised for each in expectations)
-    held = sum(each.held and not each.raised for each in expectations)
+    raised = sum(expectation.raised for expectation in expectations)
+    passed = sum(expectation.held and not expectation.raised for expectation in expectations)
     columns: dict[str, dict[str, int]] = {}
-    for each in expectations:
-        if each.column:
-            counted = columns.setdefault(clip(each.column, LONGEST_NAME), {"held": 0, "failed": 0})
-            counted["held" if each.held and not each.raised else "failed"] += 1
-    bad = [each for each in expectations if each.raised or not each.held]
+    for expectation in expectations:
+        if expectation.column:
+            column_counts = columns.setdefault(
+                clip(expectation.column, LONGEST_NAME), {"held": 0, "failed": 0}
+            )
+            column_counts["held" if expectation.held and not expectation.raised else "failed"] += 1
+    failures = [
+        expectation for expectation in expectations if expectation.raised or not expectation.held
+    ]
     return {
         "expectations": len(expectations),
-        "successful": held,
-        "failed": len(expectations) - held - raised,
+        "successful": passed,
+        "failed": len(expectations) - passed - raised,
         "errors": raised,
         "columns": columns,
-        "failures": [_failure(each) for each in bad[:MOST_FAILURES]],
+        "failures": [_failure(entry) for entry in failures[:MOST_FAILURES]],
     }
 
 
-def _failure(each: _Expectation) -> dict[str, Json]:
+def _failure(expectation: _Expectation) -> dict[str, Json]:
     failure: dict[str, Json] = {
-        "name": each.name,
-        "type": clip(each.kind, LONGEST_NAME),
-        "column": clip(each.column, LONGEST_NAME),
-        "message": _said(each),
-        "severity": clip(each.severity, 40),
+        "name": expectation.name,
+        "type": clip(expectation.kind, LONGEST_NAME),
+        "column": clip(expectation.column, LONGEST_NAME),
+        "message": _said(expectation),
+        "severity": clip(expectation.severity, 40),
     }
-    if each.unexpected_percent is not None:
-        failure["unexpected_percent"] = each.unexpected_percent
+    if expectation.unexpected_percent is not None:
+        failure["unexpected_percent"] = expectation.unexpected_percent
     return failure
 
 
-def _said(each: _Expectation) -> str:
-    if each.raised:
+def _said(expectation: _Expectation) -> str:
+    if expectation.raised:
         return "It could not be computed."
-    if each.unexpected_percent is None:
+    if expectation.unexpected_percent is None:
         return "It did not hold."
-    return f"{each.unexpected_percent:.4g} % of the values are not as expected."
+    return f"{expectation.unexpected_percent:.4g} % of the values are not as expected."
 
 
 def _object(value: Json) -> _Object:

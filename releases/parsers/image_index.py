@@ -1,4 +1,7 @@
-"""The index of a multi-platform image: scanners name one platform, releases name the whole."""
+"""Parser for multi-platform image indexes.
+
+Scanners report the digest of one platform, while a release has the digest of the index.
+"""
 
 import hashlib
 from io import BytesIO
@@ -19,43 +22,47 @@ _MOST: Final = 500
 
 
 class ImageIndex(Kind):
-    """Facts: platforms, each with the digest of its manifest."""
+    """The `image_index` evidence kind: an image's platforms and their manifest digests."""
 
     kind = "image_index"
     version = "1"
-    title = "Platforms of an image"
+    title = "Image platforms"
     report = "image index"
-    hint = "Image index: which platforms belong to a multi-platform image"
+    hint = "Image index: the platforms of a multi-platform image"
     facts = {
-        "platforms": "such as linux/amd64",
-        "digests": "of each platform's manifest",
+        "platforms": "platform names, such as linux/amd64",
+        "digests": "the manifest digest of each platform",
     }
     facts_for_rules = ("digests",)
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether it lists manifests."""
         return {"schemaVersion", "manifests"} <= look.members.keys()
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return the platforms. It is about the image whose digest is that of these very bytes."""
+        """Parse the index. The image's digest is the SHA-256 of the uploaded bytes."""
         raw = b"".join(blocks(stream, limit=min(limit, LARGEST)))
-        members = as_mapping(read_json_of_a_tool(BytesIO(raw), limit=LARGEST))
-        manifests = [each for each in objects(members.get("manifests")) if text(each, "digest")]
+        index = as_mapping(read_json_of_a_tool(BytesIO(raw), limit=LARGEST))
+        manifests = [
+            manifest for manifest in objects(index.get("manifests")) if text(manifest, "digest")
+        ]
         if not manifests or len(manifests) > _MOST:
             raise EvidenceRejected(
-                "The report is no image index. docker buildx imagetools inspect --raw NAME writes one."
+                "The file is not an image index. Generate one with docker buildx imagetools "
+                "inspect --raw NAME."
             )
         platforms = [
-            "/".join(filter(None, (text(each, "platform", part) for part in _PARTS)))
-            for each in manifests
+            "/".join(filter(None, (text(manifest, "platform", part) for part in _PARTS)))
+            for manifest in manifests
         ]
         facts: dict[str, Json] = {
-            "platforms": list(dict.fromkeys(each or "unknown" for each in platforms)),
-            "digests": [text(each, "digest") for each in manifests],
+            "platforms": list(dict.fromkeys(platform or "unknown" for platform in platforms)),
+            "digests": [text(manifest, "digest") for manifest in manifests],
         }
-        named = ", ".join(map(str, platforms))
-        about = (f"sha256:{hashlib.sha256(raw).hexdigest()}",)
-        return Parsed(EvidenceOutcome.PASS, facts, f"Made for {named}."[:400], about=about)
+        platform_list = ", ".join(map(str, platforms))
+        digests = (f"sha256:{hashlib.sha256(raw).hexdigest()}",)
+        return Parsed(
+            EvidenceOutcome.PASS, facts, f"Built for {platform_list}."[:400], about=digests
+        )
 
 
 _PARTS: Final = ("os", "architecture", "variant")

@@ -1,4 +1,4 @@
-"""Digests of images in the names that tools give them."""
+"""Extracts repositories and digests from image references and package URLs."""
 
 import re
 from collections.abc import Iterable
@@ -10,17 +10,17 @@ _OF_IMAGES: Final = ("pkg:oci/", "pkg:docker/")
 
 
 def repository_of(image: str) -> str:
-    """Return an image reference without its tag and digest, which change from build to build."""
+    """Return an image reference without its tag and digest, which change with every build."""
     folder, slash, name = image.partition("@")[0].rpartition("/")
     return f"{folder}{slash}{name.partition(':')[0]}"
 
 
 def digests_in(names: Iterable[object]) -> tuple[str, ...]:
-    """Return the digests in names such as `registry.example/api@sha256:…`."""
-    found = (_DIGEST.search(each) for each in names if isinstance(each, str))
-    return tuple(dict.fromkeys(each[1] for each in found if each))
+    """Return the digests in references such as `registry.example/api@sha256:…`."""
+    matches = (_DIGEST.search(name) for name in names if isinstance(name, str))
+    return tuple(dict.fromkeys(match[1] for match in matches if match))
 
 
 def digest_in_purl(purl: str) -> tuple[str, ...]:
-    """Return the digest of an image named by a package URL; nothing for any other package."""
+    """Return the digest in an image's package URL, or an empty tuple for other package types."""
     return digests_in([unquote(purl)]) if purl.startswith(_OF_IMAGES) else ()

@@ -1,10 +1,8 @@
-"""Test results: JUnit XML in the dialects of pytest, Surefire, Gradle, Jest, GoogleTest and their relatives.
+"""Parser for test results in JUnit XML and in the native formats of other test runners.
 
-What runners write in forms of their own is read beside this (`runners/`), into the same facts.
-
-There is no standard, so nothing is believed but the cases themselves: the totals that suites
-declare are often missing and sometimes wrong. They are used for one thing only: a report that
-declares failures and shows none is not a pass.
+It handles the JUnit dialects of pytest, Surefire, Gradle, Jest, GoogleTest and similar tools. JUnit
+XML has no standard, and suite totals are often missing or wrong, so only the test cases are
+counted. The totals have one use: a report that declares failures but lists none does not pass.
 """
 
 from collections import Counter
@@ -44,7 +42,7 @@ _BY_VERDICT: Final = {
 
 
 class JUnitParser(Kind):
-    """Facts: tests, passed, failed, errors, skipped, flaky, duration_seconds, failures (name, message)."""
+    """The `junit` evidence kind: test counts and failures."""
 
     kind = "junit"
     version = "3"
@@ -53,14 +51,14 @@ class JUnitParser(Kind):
     hint = "Tests: JUnit, NUnit, xUnit, TRX, Robot, TAP, Go, Jest, Cucumber, Playwright, Cypress, pytest, …"
     facts = {
         "tests": "tests",
-        "passed": "tests that passed",
-        "failed": "tests that failed",
-        "errors": "tests that ended in an error",
-        "skipped": "tests that did not run",
-        "flaky": "passed only when tried again",
-        "duration_seconds": "how long it took; absent where the report has no times",
-        "records_retries": "false where the format cannot show flaky tests; else absent",
-        "failures": "the first 50 that went wrong",
+        "passed": "number of passed tests",
+        "failed": "number of failed tests",
+        "errors": "number of tests that ended in an error",
+        "skipped": "number of skipped tests",
+        "flaky": "number of tests that passed only on retry",
+        "duration_seconds": "total duration; absent if the report has no timings",
+        "records_retries": "false if the format cannot show flaky tests; otherwise absent",
+        "failures": "the first 50 failed tests",
     }
     presets = (
         Preset(
@@ -78,7 +76,6 @@ class JUnitParser(Kind):
     added_later = {"flaky": 0}
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether it is XML of test suites, or what another runner writes."""
         return (
             look.root in {"testsuites", "testsuite", *IN_XML}
             or runner_of(look.document) is not None
@@ -87,10 +84,9 @@ class JUnitParser(Kind):
         )
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return the tests of `stream`; raise EvidenceRejected when it is no report of tests."""
-        ran = _in_another_form(stream, limit)
-        if ran is not None:
-            return _of_runner(ran)
+        runner_report = _in_another_form(stream, limit)
+        if runner_report is not None:
+            return _of_runner(runner_report)
         counter = CaseCounter()
         feed_xml(stream, counter, limit=limit)
         tally, origin = counter.tally, counter.origin
@@ -100,24 +96,24 @@ class JUnitParser(Kind):
         if counter.was_interrupted:
             outcome, summary = EvidenceOutcome.ERROR, f"pytest was interrupted. {summary}"
         elif tally.lacks_failures and self.may_be_silent(facts):
-            outcome = EvidenceOutcome.ERROR  # not to be taken for a class that is switched off
+            outcome = EvidenceOutcome.ERROR  # so it is not mistaken for a disabled test class
         runs = origin.runs(tally).packed()
         return Parsed(outcome, facts, summary, origin.name, runs, tools=(JUNIT_XML,))
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
-        """Return the sum: the same test in two reports is two tests, such as one for each Python."""
+        """Add up the reports. A test in two reports counts twice, as in a build matrix."""
         facts = summed(reports, (name for name in _COUNTS if name != "duration_seconds"))
         facts |= summed_if_known(reports, ("duration_seconds",))
         if any(_RECORDS_RETRIES in report.facts for report in reports):
             facts = _without_flaky(facts)
-        failures = [failure for each in reports for failure in as_list(each.facts["failures"])]
+        failures = [failure for report in reports for failure in as_list(report.facts["failures"])]
         facts["failures"] = failures[:MOST_FAILURES]
-        # What is silent because all of it was skipped says nothing against the others.
-        is_whole = all(
-            each.outcome != EvidenceOutcome.INCONCLUSIVE or not each.facts["passed"]
-            for each in reports
+        # A report in which every test was skipped does not make the total inconclusive.
+        is_complete = all(
+            report.outcome != EvidenceOutcome.INCONCLUSIVE or not report.facts["passed"]
+            for report in reports
         )
-        outcome, summary = _outcome(facts, is_whole=is_whole), _summary(facts)
+        outcome, summary = _outcome(facts, is_whole=is_complete), _summary(facts)
         aborted = next((run for run in reports if run.outcome == EvidenceOutcome.ERROR), None)
         if aborted:
             outcome, summary = aborted.outcome, f"{summary} In one file: {aborted.summary}"
@@ -125,45 +121,45 @@ class JUnitParser(Kind):
         return [Parsed(outcome, facts, summary, name_of_all(reports), runs)]
 
     def as_asked(self, facts: Facts, names: Collection[str]) -> Facts:
-        """Return the facts; `flaky` stays absent where the format cannot show it."""
+        """Return the facts. `flaky` gets no default if the format cannot show retries."""
         return facts if _RECORDS_RETRIES in facts else super().as_asked(facts, names)
 
     def what_stays(self, earlier: Sequence[Parsed], later: Parsed) -> Iterator[Parsed | None]:
-        """Yield for each earlier report the tests that the later one did not run again."""
-        before = [Runs.unpacked(each.ran) for each in earlier]
-        for report, was, runs in zip(
-            earlier, before, what_stays(before, Runs.unpacked(later.ran)), strict=True
+        """Yield each earlier report without the tests that the later report ran again."""
+        earlier_runs = [Runs.unpacked(report.ran) for report in earlier]
+        for report, original, runs in zip(
+            earlier, earlier_runs, what_stays(earlier_runs, Runs.unpacked(later.ran)), strict=True
         ):
-            if len(runs.tests) == len(was.tests):
+            if len(runs.tests) == len(original.tests):
                 yield report
             else:
-                yield _of_rest(report, was, runs) if runs.tests else None
+                yield _of_rest(report, original, runs) if runs.tests else None
 
     def may_be_silent(self, facts: Facts) -> bool:
-        """Return whether all tests were skipped, as those of a class that is switched off."""
+        """Return whether every test was skipped, as in a disabled test class."""
         return bool(facts["tests"]) and facts["tests"] == facts["skipped"]
 
 
 def _in_another_form(stream: BinaryIO, limit: int) -> Ran | None:
-    """Return what a runner wrote in a form of its own; None for JUnit's, and for what nobody knows."""
-    begins = stream.read(_BEGINS).lstrip(_BEFORE_TEXT)
+    """Parse a runner's native format. Return None for JUnit XML and unknown formats."""
+    head = stream.read(_BEGINS).lstrip(_BEFORE_TEXT)
     stream.seek(0)
-    if begins[:1] == b"<":
+    if head[:1] == b"<":
         root = root_of(stream, limit=limit)
         if root not in IN_XML:
             return None
         left_out = LEFT_OUT_OF_XML.get(root, ())
         return IN_XML[root](read_tree(stream, limit=limit, left_out=left_out))
-    words = begins.decode(errors="replace")
-    if begins[:1] in {b"{", b"["}:
-        return _in_json(stream, limit, is_long=bool(go_test.BEGINS.match(words)))
-    if tap.BEGINS.match(words):
+    head_text = head.decode(errors="replace")
+    if head[:1] in {b"{", b"["}:
+        return _in_json(stream, limit, is_long=bool(go_test.BEGINS.match(head_text)))
+    if tap.BEGINS.match(head_text):
         return tap.tap(read_text(stream, limit=limit))
     return None
 
 
 def _in_json(stream: BinaryIO, limit: int, *, is_long: bool) -> Ran | None:
-    """Return what a runner wrote in JSON; of Go, which writes every line that a test prints, bit by bit."""
+    """Parse a runner's JSON. Go's event stream can be very large, so it is decoded incrementally."""
     if is_long:
         return go_test.go_test(documents_of_a_tool(read_text(stream, limit=limit)))
     document = read_document(stream, limit=limit)
@@ -175,49 +171,56 @@ def _in_json(stream: BinaryIO, limit: int, *, is_long: bool) -> Ran | None:
 
 
 def _without_flaky(facts: Facts) -> dict[str, Json]:
-    known = {name: value for name, value in facts.items() if name != "flaky"}
-    return {**known, _RECORDS_RETRIES: False}
+    other_facts = {name: value for name, value in facts.items() if name != "flaky"}
+    return {**other_facts, _RECORDS_RETRIES: False}
 
 
-def _of_runner(ran: Ran) -> Parsed:
-    tally = ran.tally()
+def _of_runner(runner_report: Ran) -> Parsed:
+    tally = runner_report.tally()
     facts = tally.facts()
-    if not ran.records_retries:
+    if not runner_report.records_retries:
         facts = _without_flaky(facts)
-    outcome, said = _outcome(facts, is_whole=True), _summary(facts)
-    failure = ran.failure
-    if not failure and ran.says_failed and not tally.bad:
-        failure = "The runner reports a failed run, but lists no failed test. Check the job's log."
+    outcome, summary = _outcome(facts, is_whole=True), _summary(facts)
+    failure = runner_report.failure
+    if not failure and runner_report.says_failed and not tally.bad:
+        failure = (
+            "The test runner reports a failed run but lists no failed tests. Check the job log."
+        )
     if failure:
-        outcome, said = EvidenceOutcome.ERROR, clip(f"{failure} {said}", 500)
-    runs = ran.runs(tally).packed()
-    return Parsed(outcome, facts, said, ran.name, runs, holds_secrets=ran.holds_secrets)
+        outcome, summary = EvidenceOutcome.ERROR, clip(f"{failure} {summary}", 500)
+    runs = runner_report.runs(tally).packed()
+    return Parsed(
+        outcome, facts, summary, runner_report.name, runs, holds_secrets=runner_report.holds_secrets
+    )
 
 
-def _of_rest(report: Parsed, was: Runs, rest: Runs) -> Parsed:
-    """Return the report without the tests that ran again elsewhere."""
-    left = {each.id for each in rest.tests}
-    counts = Counter(_BY_VERDICT[each.verdict] for each in rest.tests)
-    bad = [each.id for each in was.tests if each.verdict.is_bad]
+def _of_rest(report: Parsed, original: Runs, remaining: Runs) -> Parsed:
+    """Return the report without the tests that a later report ran again."""
+    remaining_ids = {test.id for test in remaining.tests}
+    counts = Counter(_BY_VERDICT[test.verdict] for test in remaining.tests)
+    failed_ids = [test.id for test in original.tests if test.verdict.is_bad]
     facts: dict[str, Json] = {
         **report.facts,
         **{name: counts[name] for name in _BY_VERDICT.values()},
-        "tests": len(rest.tests),
-        "flaky": sum(each.is_flaky for each in rest.tests),
+        "tests": len(remaining.tests),
+        "flaky": sum(test.is_flaky for test in remaining.tests),
         "failures": [
             failure
-            for id_, failure in zip(bad, as_list(report.facts["failures"]), strict=False)
-            if id_ in left
+            for id_, failure in zip(failed_ids, as_list(report.facts["failures"]), strict=False)
+            if id_ in remaining_ids
         ],
     }
     if _RECORDS_RETRIES in facts:
         facts = _without_flaky(facts)
-    is_whole = report.outcome != EvidenceOutcome.INCONCLUSIVE or not report.facts["passed"]
-    outcome = _outcome(facts, is_whole=is_whole)
-    summary = f"{_summary(facts)} The others ran again later."
+    is_complete = report.outcome != EvidenceOutcome.INCONCLUSIVE or not report.facts["passed"]
+    outcome = _outcome(facts, is_whole=is_complete)
+    summary = f"{_summary(facts)} The other tests were rerun later."
     if report.outcome == EvidenceOutcome.ERROR:
-        outcome, summary = report.outcome, report.summary  # a partial rerun does not finish the run
-    return replace(report, outcome=outcome, facts=facts, summary=summary, ran=rest.packed())
+        outcome, summary = (
+            report.outcome,
+            report.summary,
+        )  # a partial rerun does not complete an aborted run
+    return replace(report, outcome=outcome, facts=facts, summary=summary, ran=remaining.packed())
 
 
 def _outcome(facts: Facts, *, is_whole: bool) -> EvidenceOutcome:
@@ -228,22 +231,22 @@ def _outcome(facts: Facts, *, is_whole: bool) -> EvidenceOutcome:
 
 def _summary(facts: Facts) -> str:
     if not facts["tests"]:
-        return "The report holds no test."
-    counts = [f"{facts[name]} {word}" for name, word in _WORDS if facts[name]]
+        return "The report contains no tests."
+    counts = [f"{facts[name]} {label}" for name, label in _WORDS if facts[name]]
     tests = "1 test" if facts["tests"] == 1 else f"{facts['tests']} tests"
-    sentence = f"{tests}: {', '.join(counts)}."
+    summary = f"{tests}: {', '.join(counts)}."
     if facts.get("flaky"):
-        sentence += f" {facts['flaky']} of them passed only when tried again."
+        summary += f" {facts['flaky']} passed only on retry."
     if facts["skipped"] == facts["tests"]:
-        return f"{sentence} None of them ran."
-    return sentence
+        return f"{summary} No tests ran."
+    return summary
 
 
 def _missing(tally: Tally) -> str:
     if not tally.lacks_failures or not tally.tests:
         return ""
-    shown = tally.failed_before or "none"
-    return f" The report's totals declare {tally.declared_bad} failed; it shows {shown}."
+    listed_count = tally.failed_before or "none"
+    return f" The report's totals count {tally.declared_bad} failed, but it lists {listed_count}."
 
 
 _WORDS: Final = (

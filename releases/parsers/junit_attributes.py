@@ -1,4 +1,4 @@
-"""Numbers and times in the attributes of JUnit XML, as its writers write them."""
+"""Parses numbers and timestamps in JUnit XML attributes."""
 
 import math
 import re
@@ -12,35 +12,40 @@ _FIRST_YEAR: Final = 2000
 
 
 def seconds_in(attributes: Mapping[str, str]) -> float | None:
-    """Return a duration: Surefire writes 1,234.567 and 1,234; some write 0,25 where people do."""
-    written = attributes.get("time", "").strip()
-    if "," in written:
-        is_thousands = _THOUSANDS.fullmatch(written)
-        written = (
-            written.replace(",", "") if is_thousands else written.replace(".", "").replace(",", ".")
+    """Return the `time` attribute in seconds, or None if it is invalid.
+
+    Surefire writes thousands separators (1,234.567), and some locales a decimal comma (0,25).
+    """
+    value = attributes.get("time", "").strip()
+    if "," in value:
+        has_thousands_separator = _THOUSANDS.fullmatch(value)
+        value = (
+            value.replace(",", "")
+            if has_thousands_separator
+            else value.replace(".", "").replace(",", ".")
         )
     try:
-        seconds = float(written)
+        seconds = float(value)
     except ValueError:
         return None
     return seconds if 0 <= seconds < math.inf else None
 
 
 def began_at(attributes: Mapping[str, str]) -> float | None:
-    """Return when a suite began, in seconds since 1970; without a zone it is taken as UTC."""
+    """Return a suite's start as a Unix timestamp. UTC is the default time zone."""
     try:
-        began = datetime.fromisoformat(attributes.get("timestamp", "").strip())
+        started_at = datetime.fromisoformat(attributes.get("timestamp", "").strip())
     except ValueError:
         return None
-    if began.year < _FIRST_YEAR:
+    if started_at.year < _FIRST_YEAR:
         return None
-    return (began if began.tzinfo else began.replace(tzinfo=UTC)).timestamp()
+    return (started_at if started_at.tzinfo else started_at.replace(tzinfo=UTC)).timestamp()
 
 
 def declared_bad(attributes: Mapping[str, str]) -> int:
-    """Return how many failures and errors a suite says it has."""
+    """Return the number of failures and errors that a suite's attributes declare."""
     return sum(
         int(count)
         for name in ("failures", "errors")
-        if (count := attributes.get(name, "")).isdecimal() and len(count) < 10  # noqa: PLR2004 -- an honest count
+        if (count := attributes.get(name, "")).isdecimal() and len(count) < 10  # noqa: PLR2004 -- a plausible count
     )

@@ -1,4 +1,4 @@
-"""Reads the cases of a JUnit report while it arrives; keeps no tree."""
+"""Streaming reader for the test cases of a JUnit report."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -16,23 +16,23 @@ DEEPEST: Final = 64
 MOST_TESTS: Final = 300_000
 LONGEST_NAME: Final = 200
 LONGEST_MESSAGE: Final = 500
-#: More failures than are shown are kept with their words: the first ones may pass when they are tried again.
+# More messages are stored than are displayed, because the first failures may pass on retry.
 _MOST_MESSAGES: Final = 1000
 
 _ROOTS: Final = frozenset({"testsuites", "testsuite"})
-#: Child element → what the case is; the later of the list wins over the earlier.
+# Verdict by child element. If a case has several, the most severe one applies.
 _VERDICTS: Final = {
     "skipped": Verdict.SKIPPED,
     "failure": Verdict.FAILED,
     "error": Verdict.ERROR,
 }
-#: Tries that failed before the one that counts, as Surefire writes them, and Gradle with mergeReruns.
+# Failed earlier attempts, as written by Surefire and by Gradle with mergeReruns.
 _FAILED_BEFORE: Final = frozenset({"flakyFailure", "flakyError", "rerunFailure", "rerunError"})
-#: GoogleTest and CTest say it in an attribute.
+# GoogleTest and CTest mark skipped tests with an attribute.
 _NOT_RUN: Final = frozenset({"notrun", "disabled", "skipped", "suppressed", "ignored"})
-#: Some writers say that a case failed only there.
+# Some tools mark a failure only in the `status` attribute.
 _FAILED: Final = frozenset({"fail", "failed", "failure", "error"})
-#: Their reporters write a test that was tried again only once, so a name that is there twice is two tests.
+# These reporters write a retried test only once, so a repeated name is a separate test.
 _WRITE_LAST_TRY: Final = frozenset({"jest tests", "mocha tests", "vitest tests"})
 
 
@@ -46,7 +46,7 @@ class _Case:
     message: str = ""
     failed_before: int = 0
     says_failed: bool = False
-    #: The element whose text is the message, because it has no message attribute.
+    # The element whose text is collected as the message, because it has no `message` attribute.
     listening: str = ""
 
     @property
@@ -59,11 +59,11 @@ def _file_in(attributes: Mapping[str, str]) -> str:
 
 
 def _id(suite: str, class_name: str, name: str, file: str) -> int:
-    """Return what stands for the test; of a class or module that could not start, for that."""
-    place = class_name or name or suite
+    """Return the test's ID, or the ID of its class or module if that failed to start."""
+    location = class_name or name or suite
     # pytest reports a module that failed to load as a case named after the module.
-    if not name or (name == place and (not file or suite == "pytest")):
-        return id_of(place)
+    if not name or (name == location and (not file or suite == "pytest")):
+        return id_of(location)
     return id_of(file, suite, class_name, name) if file else id_of(suite, class_name, name)
 
 
@@ -75,7 +75,7 @@ class _Suite:
 
 
 class CaseCounter:
-    """A target for `feed_xml`; `tally` holds the counts, `origin` what the report says about itself."""
+    """A `feed_xml` target that collects test counts in `tally` and report metadata in `origin`."""
 
     def __init__(self) -> None:
         self.tally = Tally()
@@ -84,7 +84,8 @@ class CaseCounter:
         self._depth = 0
         self._suites: list[_Suite] = []
         self._case: _Case | None = None
-        #: The attributes of a case that has nothing inside so far: nearly all have nothing, and have passed.
+        # Attributes of the open case while it has no children. This is the fast path for passed
+        # tests.
         self._bare: Mapping[str, str] | None = None
         self._place = ("", "", "")
         self._file = ""
@@ -120,7 +121,7 @@ class CaseCounter:
         if self._bare is not None:
             names = self._bare.get("classname", ""), self._bare.get("name", "")
             if not any(names) and self._suites[-1].name == "pytest":
-                # pytest opens a case before the test runs, and names it only when there is a result.
+                # pytest opens a case before the test runs and names it only once there is a result.
                 self.was_interrupted = True
             else:
                 self._keep(*names, PASSED)
@@ -137,15 +138,15 @@ class CaseCounter:
         self._depth -= 1
 
     def _suite(self, name: str, attributes: Mapping[str, str]) -> None:
-        own_name = attributes.get("name", "")
+        suite_name = attributes.get("name", "")
         outer_file = self._suites[-1].file if self._suites else ""
-        self._suites.append(_Suite(own_name, _file_in(attributes) or outer_file))
+        self._suites.append(_Suite(suite_name, _file_in(attributes) or outer_file))
         self.origin.add_suite(self._depth, attributes)
-        self._one_case_a_test |= own_name.lower() in _WRITE_LAST_TRY
+        self._one_case_a_test |= suite_name.lower() in _WRITE_LAST_TRY
         seconds = seconds_in(attributes)
         self.tally.is_timed |= seconds is not None
         if self._depth == 1:
-            # The schema that Surefire names; it marks tries by elements of their own.
+            # Surefire is identified by its schema URL. It records retries as child elements.
             self._one_case_a_test |= any("surefire" in value for value in attributes.values())
             self.tally.root_seconds = seconds
             self.tally.declared_by_root = declared_bad(attributes)
@@ -157,7 +158,7 @@ class CaseCounter:
 
     def _beside_cases(self, name: str, attributes: Mapping[str, str]) -> None:
         if name in {"failure", "error"} and self._depth == len(self._suites) + 1:
-            # A suite that could not even start: it counts as one case.
+            # A suite that failed to start counts as one case.
             self._case = _Case("", "", self._suites[-1].name, self._depth)
             _blame(self._case, name, attributes)
         elif name == "property" and attributes.get("name", "").startswith("surefire."):
@@ -168,10 +169,10 @@ class CaseCounter:
         if self._cases > MOST_TESTS:
             raise EvidenceRejected(f"The report has more than {MOST_TESTS} tests.")
         self._file = _file_in(attributes) or self._suites[-1].file
-        place = (self._suites[-1].name, attributes.get("classname", ""), self._file)
-        if place != self._place:
-            self._place = place
-            self.origin.add_place(*place)
+        location = (self._suites[-1].name, attributes.get("classname", ""), self._file)
+        if location != self._place:
+            self._place = location
+            self.origin.add_place(*location)
         if (seconds := seconds_in(attributes)) is not None:
             self.tally.case_seconds += seconds
             self.tally.is_timed = True
@@ -183,7 +184,9 @@ class CaseCounter:
     def _opened(self, attributes: Mapping[str, str], depth: int) -> _Case:
         class_name, name = attributes.get("classname", ""), attributes.get("name", "")
         case = _Case(class_name, name, self._suites[-1].name, depth)
-        if any(attributes.get(each, "").lower() in _NOT_RUN for each in ("status", "result")):
+        if any(
+            attributes.get(attribute, "").lower() in _NOT_RUN for attribute in ("status", "result")
+        ):
             case.verdict = Verdict.SKIPPED
         case.says_failed = attributes.get("status", "").lower() in _FAILED
         return case
@@ -196,19 +199,19 @@ class CaseCounter:
         elif name in _FAILED_BEFORE:
             case.failed_before += 1
 
-    def _keep(self, class_name: str, name: str, ended: Try) -> None:
-        """Keep the case until its suite ends: the same test may come again, tried once more."""
+    def _keep(self, class_name: str, name: str, attempt: Try) -> None:
+        """Store the attempt until the suite ends, because a retry of the same test may follow."""
         suite = self._suites[-1]
         key = _id(suite.name, class_name, name, self._file)
         if not name or self._one_case_a_test:
             key += len(suite.tests) << 64
-        tries = suite.tests.get(key)
-        if tries is None:
-            suite.tests[key] = PASSED_ONCE if ended is PASSED else [ended]
-        elif tries is PASSED_ONCE:
-            suite.tests[key] = [PASSED, ended]
+        attempts = suite.tests.get(key)
+        if attempts is None:
+            suite.tests[key] = PASSED_ONCE if attempt is PASSED else [attempt]
+        elif attempts is PASSED_ONCE:
+            suite.tests[key] = [PASSED, attempt]
         else:
-            tries.append(ended)
+            attempts.append(attempt)
 
     def _ended(self, case: _Case) -> Try:
         if case.says_failed and not case.verdict:
@@ -238,7 +241,6 @@ def _blame(case: _Case, name: str, attributes: Mapping[str, str]) -> None:
 def _refuse_another(root: str) -> None:
     if root not in _ROOTS:
         raise EvidenceRejected(
-            f"The report's root element is <{clip(root, 60)}>; a JUnit report's is"
-            " <testsuites> or <testsuite>."
-            f"{f' {WHAT_TO_DO}' if root == 'coverage' else ''}"
+            f"The report's root element is <{clip(root, 60)}>. A JUnit report must start with "
+            f"<testsuites> or <testsuite>.{f' {WHAT_TO_DO}' if root == 'coverage' else ''}"
         )

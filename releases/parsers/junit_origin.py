@@ -1,4 +1,4 @@
-"""What a JUnit report says about itself: its name, when it ran, and where its tests are."""
+"""Collects a JUnit report's name, run time and test locations."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -14,34 +14,34 @@ _DEFAULTS: Final = frozenset(
         "bun test", "alltests", "nextest-run", "testresults",
     }
 )  # fmt: skip
-"""Names that a tool gives to every report: they tell no suite from another."""
+"""Default report names of test tools, which do not identify a suite."""
 
 
 @dataclass(slots=True)
 class Origin:
-    """Told of every suite and class while the report is read."""
+    """Metadata collected from each suite and test class while a report is parsed."""
 
     root_name: str | None = None
     suites: list[str] = field(default_factory=list)
-    """The names of the suites directly below the root, at most two."""
+    """Names of the first two suites below the root."""
     places: set[int] = field(default_factory=set)
     _known: set[tuple[str, str, str]] = field(default_factory=set)
     _began: float = 0
     _ended: float = 0
 
     def add_suite(self, depth: int, attributes: Mapping[str, str]) -> None:
-        """Take the name and the times of a suite."""
+        """Record a suite's name and times."""
         if depth == 1:
             self.root_name = attributes.get("name")
         elif len(self.suites) < 2:  # noqa: PLR2004 -- one, or more than one
             self.suites.append(attributes.get("name", ""))
-        began = began_at(attributes)
-        if began is not None:
-            self._began = min(self._began or began, began)
-            self._ended = max(self._ended, began + (seconds_in(attributes) or 0))
+        started_at = began_at(attributes)
+        if started_at is not None:
+            self._began = min(self._began or started_at, started_at)
+            self._ended = max(self._ended, started_at + (seconds_in(attributes) or 0))
 
     def add_place(self, suite: str, class_name: str, file: str) -> None:
-        """Take where a test is: its suite, its class, and the module that a class of pytest is in."""
+        """Record a test's suite, class and, for pytest, the module that contains the class."""
         if (suite, class_name, file) not in self._known:
             self._known.add((suite, class_name, file))
             module = class_name.rpartition(".")[0]
@@ -49,21 +49,22 @@ class Origin:
 
     @property
     def name(self) -> str:
-        """What the report calls itself: the root's name, else that of its only suite."""
-        only = self.suites[0] if len(self.suites) == 1 else ""
-        return self.root_name or only
+        """The report's name: that of the root element, or else of its only suite."""
+        suite_name = self.suites[0] if len(self.suites) == 1 else ""
+        return self.root_name or suite_name
 
     def runs(self, tally: Tally) -> Runs:
-        """Return what later reports are compared with."""
-        # Playwright leaves the root's name empty and names the suites after files, which shards may share.
-        is_one = len(self.suites) < 2 and self.root_name != ""  # noqa: PLR2004 -- the same
+        """Return the record that later reports are compared with."""
+        # Playwright leaves the root name empty and names suites after files, which shards can
+        # share.
+        is_single_suite = len(self.suites) < 2 and self.root_name != ""  # noqa: PLR2004 -- one, or more than one
         has_own_name = self.name and self.name.lower() not in _DEFAULTS
-        # Suites of one name in different source files are different suites.
+        # Suites with the same name in different source files are different suites.
         files = sorted({file for _, _, file in self._known if file})
         return Runs(
             began=self._began,
             ended=self._ended,
-            suite=id_of(*files, self.name) if is_one and has_own_name else 0,
+            suite=id_of(*files, self.name) if is_single_suite and has_own_name else 0,
             tests=tally.ran,
             places=self.places,
         )

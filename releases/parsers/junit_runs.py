@@ -1,7 +1,7 @@
-"""Which tests of earlier reports still count when a later one has come.
+"""Determines which tests of earlier reports still count after a later report is uploaded.
 
-Reports to which nobody gave a name are told apart by their tests. Every test counts as it ended when it last
-ran; so the shards of a run stand beside each other, and running only the failed tests again mends just those.
+Unnamed reports are distinguished by their tests, and each test counts with its latest result. The
+shards of a run therefore add up, and rerunning only the failed tests replaces only those.
 """
 
 import struct
@@ -14,7 +14,10 @@ from typing import Final
 from releases.parsers.junit_tally import Ran, Verdict
 
 FEW: Final = 5
-"""Of so few tests all may have got other names at once. If of more not one is the same, it is a shard."""
+"""Up to this many tests may all have been renamed at once.
+
+A larger suite with no test in common is treated as a shard.
+"""
 
 _HEAD: Final = struct.Struct("<ddQ")
 _TEST: Final = struct.Struct("<QB")
@@ -24,12 +27,12 @@ _PLACE: Final = 8
 
 @dataclass(frozen=True, slots=True)
 class Runs:
-    """What a report ran.
+    """The tests that a report ran.
 
     Attributes:
-        began, ended: seconds since 1970, or 0 where the report does not say.
-        suite: a hash of its name, where it is a single suite and the name is no tool's default; else 0.
-        places: the classes and modules that had tests, by the hash of their names.
+        started_at, ended_at: Unix timestamps, or 0 if the report has none.
+        suite: hash of the name of a single suite with a non-default name; otherwise 0.
+        location_ids: hashes of the names of the classes and modules that contain tests.
     """
 
     began: float = 0
@@ -42,41 +45,41 @@ class Runs:
     def unpacked(cls, raw: bytes) -> "Runs":
         if not raw:
             return cls()
-        began, ended, suite = _HEAD.unpack_from(raw)
-        read = list(_TEST.iter_unpack(raw[_HEAD.size :]))
+        started_at, ended_at, suite = _HEAD.unpack_from(raw)
+        entries = list(_TEST.iter_unpack(raw[_HEAD.size :]))
         return cls(
-            began=began,
-            ended=ended,
+            began=started_at,
+            ended=ended_at,
             suite=suite,
             tests=[
-                Ran(id_, Verdict(said & 3), bool(said & _FLAKY))
-                for id_, said in read
-                if said < _PLACE
+                Ran(id_, Verdict(flags & 3), bool(flags & _FLAKY))
+                for id_, flags in entries
+                if flags < _PLACE
             ],
-            places=frozenset(id_ for id_, said in read if said >= _PLACE),
+            places=frozenset(id_ for id_, flags in entries if flags >= _PLACE),
         )
 
     @classmethod
     def of_all(cls, runs: Sequence["Runs"]) -> "Runs":
-        """Return what several files of one report ran."""
-        began = [each.began for each in runs if each.began]
+        """Merge the records of a report's files."""
+        start_times = [record.began for record in runs if record.began]
         return cls(
-            began=min(began, default=0),
-            ended=max(each.ended for each in runs),
-            tests=[test for each in runs for test in each.tests],
-            places=frozenset[int]().union(*(each.places for each in runs)),
+            began=min(start_times, default=0),
+            ended=max(record.ended for record in runs),
+            tests=[test for record in runs for test in record.tests],
+            places=frozenset[int]().union(*(record.places for record in runs)),
         )
 
     def packed(self) -> bytes:
         pack = _TEST.pack
         tests = [pack(id_, verdict | is_flaky * _FLAKY) for id_, verdict, is_flaky in self.tests]
-        places = [pack(each, _PLACE) for each in sorted(self.places)]
+        places = [pack(location_id, _PLACE) for location_id in sorted(self.places)]
         return b"".join((_HEAD.pack(self.began, self.ended, self.suite), *tests, *places))
 
     def ran_beside(self, other: "Runs") -> bool:
-        """Return whether both ran at the same time, as the legs of a matrix do, and no job with itself.
+        """Return whether the runs overlapped, as matrix jobs do and a rerun cannot.
 
-        The same beginning is the same report once more.
+        Records with the same start time are the same report uploaded twice.
         """
         if not (self.began and other.began) or self.began == other.began:
             return False
@@ -84,53 +87,55 @@ class Runs:
 
 
 def id_of(*names: str) -> int:
-    """Return what stands for a test (by suite, class and name), or for a class or module that has tests."""
-    hashed = _begun(names[:-1]).copy()
-    hashed.update(names[-1].encode())
-    return int.from_bytes(hashed.digest())
+    """Return a 64-bit ID for a test (from suite, class and name), or for a class or module."""
+    hasher = _begun(names[:-1]).copy()
+    hasher.update(names[-1].encode())
+    return int.from_bytes(hasher.digest())
 
 
 @lru_cache(maxsize=4096)
 def _begun(names: tuple[str, ...]) -> blake2b:
-    """Return the hash up to the last name: thousands of tests share their suite and class."""
+    """Return the hash state for a name prefix. Thousands of tests share a suite and class."""
     return blake2b("".join(f"{name}\0" for name in names).encode(), digest_size=8)
 
 
 def what_stays(earlier: Sequence[Runs], later: Runs) -> Iterator[Runs]:
-    """Yield for each earlier report what still counts of it; nothing is left where it has no tests.
+    """Yield each earlier record with only the tests that still count, which may be none.
 
-    Give it the reports of one name, or at least those without a name.
+    All records must belong to reports with the same name, or to unnamed reports.
     """
-    left = dict(enumerate(earlier))
-    again = {each.id for each in later.tests}
-    # A test that ran once again ran for one of them, and whoever tries again does it for what had failed.
-    for index in sorted(left, key=lambda each: _failed_among(earlier[each], again), reverse=True):
-        before = earlier[index]
-        if not before.ran_beside(later):
-            left[index] = _after(before, later, again)
-            again -= {each.id for each in before.tests}
-    yield from left.values()
+    remaining = dict(enumerate(earlier))
+    rerun_ids = {test.id for test in later.tests}
+    # A rerun of a test replaces it in one report only. Prefer reports in which it failed.
+    for index in sorted(
+        remaining, key=lambda position: _failed_among(earlier[position], rerun_ids), reverse=True
+    ):
+        previous = earlier[index]
+        if not previous.ran_beside(later):
+            remaining[index] = _after(previous, later, rerun_ids)
+            rerun_ids -= {test.id for test in previous.tests}
+    yield from remaining.values()
 
 
 def _failed_among(runs: Runs, ids: Collection[int]) -> int:
-    return sum(each.verdict.is_bad and each.id in ids for each in runs.tests)
+    return sum(test.verdict.is_bad and test.id in ids for test in runs.tests)
 
 
-def _after(before: Runs, later: Runs, again: Collection[int]) -> Runs:
-    rest = [
-        each
-        for each in before.tests
-        # A class or module that could not even start is mended once its tests are there.
-        if each.id not in again and not (each.verdict.is_bad and each.id in later.places)
+def _after(previous: Runs, later: Runs, rerun_ids: Collection[int]) -> Runs:
+    remaining = [
+        test
+        for test in previous.tests
+        # A class or module that failed to start is resolved once its tests have run.
+        if test.id not in rerun_ids and not (test.verdict.is_bad and test.id in later.places)
     ]
-    if len(rest) == len(before.tests):
-        was_renamed = before.suite and before.suite == later.suite and len(rest) <= FEW
-        return replace(before, tests=()) if was_renamed else before
-    if _has_passes(before.tests) and not _has_passes(rest):
-        # All that had passed ran again: this is the whole once more, and what is missing was taken out of it.
-        return replace(before, tests=())
-    return replace(before, tests=rest)
+    if len(remaining) == len(previous.tests):
+        was_renamed = previous.suite and previous.suite == later.suite and len(remaining) <= FEW
+        return replace(previous, tests=()) if was_renamed else previous
+    if _has_passes(previous.tests) and not _has_passes(remaining):
+        # Every passed test ran again, so this is a full rerun and the missing tests were deleted.
+        return replace(previous, tests=())
+    return replace(previous, tests=remaining)
 
 
 def _has_passes(tests: Collection[Ran]) -> bool:
-    return any(each.verdict == Verdict.PASSED for each in tests)
+    return any(test.verdict == Verdict.PASSED for test in tests)

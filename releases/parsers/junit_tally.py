@@ -1,4 +1,4 @@
-"""What a JUnit report says in the end: every test once, as its last try ended."""
+"""Counts test results. Each test counts once, with the result of its last attempt."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -12,7 +12,7 @@ _ID: Final = 2**64 - 1
 
 
 class Verdict(IntEnum):
-    """How a test ended; of several verdicts the highest counts."""
+    """A test's result, ordered by severity."""
 
     PASSED = 0
     SKIPPED = 1
@@ -26,10 +26,10 @@ class Verdict(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class Try:
-    """One run of a test; name and message only where it went wrong.
+    """One attempt of a test. Only failed attempts need a name and message.
 
     Attributes:
-        failed_before: how many tries before it failed and do not count.
+        failed_before: number of earlier failed attempts, which are not counted as tests.
     """
 
     verdict: Verdict
@@ -41,11 +41,11 @@ class Try:
 _PASSED: Final = Verdict.PASSED
 PASSED: Final = Try(_PASSED)
 PASSED_ONCE: Final = [PASSED]
-"""What nearly every test is: one list for all of them, to which nobody adds."""
+"""Shared list for the common case of a single passing attempt. Never mutate it."""
 
 
 class Ran(NamedTuple):
-    """A test and how it ended; `id` is a hash of its name, so that a report of thousands stays small."""
+    """A test's final result. `id` is a hash of its name, which keeps large reports small."""
 
     id: int
     verdict: Verdict
@@ -54,13 +54,13 @@ class Ran(NamedTuple):
 
 @dataclass(slots=True)
 class Tally:
-    """Every test has one outcome, so tests = passed + failed + errors + skipped.
+    """Test counts, where tests = passed + failed + errors + skipped.
 
-    The `declared_` counts are what the root and the suites directly below it say went wrong.
+    The `declared_` fields are the failure totals stated by the root element and its child suites.
     """
 
     counts: list[int] = field(default_factory=lambda: [0 for _ in Verdict])
-    """By the verdict."""
+    """Indexed by verdict."""
     flaky: int = 0
     failed_before: int = 0
     declared_by_root: int = 0
@@ -86,12 +86,12 @@ class Tally:
 
     @property
     def lacks_failures(self) -> bool:
-        """Whether failures are declared, and neither a failed test nor a failed try is there for them."""
+        """Whether the totals declare failures that no failed test or attempt accounts for."""
         return not self.bad and self.declared_bad > self.failed_before
 
     @property
     def duration_seconds(self) -> float:
-        """What the root says, else the sum of the outer suites, else the sum of the cases."""
+        """The root's duration, or else the sum of the top-level suites, or else the sum of the cases."""
         return round(self.root_seconds or self.suite_seconds or self.case_seconds, 3)
 
     def facts(self) -> dict[str, Json]:
@@ -107,14 +107,14 @@ class Tally:
         }
 
     def take(self, suite: Mapping[int, Sequence[Try]], *, hides_failed_tries: bool) -> None:
-        """Count the tests of a suite that has ended; the last 64 bits of a key are the id of the test."""
-        for key, tries in suite.items():
-            if tries is PASSED_ONCE:
+        """Count the tests of a finished suite. The low 64 bits of each key are the test ID."""
+        for key, attempts in suite.items():
+            if attempts is PASSED_ONCE:
                 self.counts[_PASSED] += 1
                 self.ran.append(Ran(key & _ID, _PASSED))
                 continue
-            for each in _counting(tries, hides_failed_tries=hides_failed_tries):
-                self._count(key, each)
+            for attempt in _counting(attempts, hides_failed_tries=hides_failed_tries):
+                self._count(key, attempt)
 
     def _count(self, key: int, test: Try) -> None:
         self.counts[test.verdict] += 1
@@ -126,23 +126,23 @@ class Tally:
             self.failures.append({"name": test.name, "message": test.message})
 
 
-def _counting(tries: Sequence[Try], *, hides_failed_tries: bool) -> Sequence[Try]:
-    """Return what counts of the cases that one suite has under one name.
+def _counting(attempts: Sequence[Try], *, hides_failed_tries: bool) -> Sequence[Try]:
+    """Return the attempts that count as tests, given a suite's cases with the same name.
 
-    A test that failed and was run again is one test, and the last try decides: gotestsum and Gradle write a
-    case per try, and none after one that passed. Cases that go on after a pass are several tests of one
-    name, such as the rows of a data provider, and each of them counts.
+    gotestsum and Gradle write one case per attempt and stop after a pass. Those cases are one test
+    with the last attempt's result. Cases that continue after a pass, such as the rows of a data
+    provider, are separate tests.
 
     Args:
-        hides_failed_tries: the cases of tries that failed look like passes (pytest-rerunfailures).
+        hides_failed_tries: whether failed attempts look like passes (pytest-rerunfailures).
     """
-    *before, last = tries
-    if not before or last.verdict == Verdict.SKIPPED:
-        return tries
-    was_tried_again = all(each.verdict.is_bad for each in before) or (
-        hides_failed_tries and all(each.verdict == Verdict.PASSED for each in before)
+    *earlier, last = attempts
+    if not earlier or last.verdict == Verdict.SKIPPED:
+        return attempts
+    was_retried = all(attempt.verdict.is_bad for attempt in earlier) or (
+        hides_failed_tries and all(attempt.verdict == Verdict.PASSED for attempt in earlier)
     )
-    if not was_tried_again:
-        return tries
-    failed = sum(1 + each.failed_before for each in before)
+    if not was_retried:
+        return attempts
+    failed = sum(1 + attempt.failed_before for attempt in earlier)
     return (replace(last, failed_before=last.failed_before + failed),)

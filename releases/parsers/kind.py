@@ -1,6 +1,6 @@
-"""One kind of evidence: everything that is said and done about it stands in its class.
+"""Base class for evidence kinds, and helpers for combining reports.
 
-A new kind is one new file here and its line in the settings.
+To add a kind, define a subclass of `Kind` that sets `kind` and implements `parse`.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -24,17 +24,18 @@ _WORST_FIRST: Final = (
 
 
 class Row(NamedTuple):
-    """One line of a report."""
+    """One row of a report's details table."""
 
     name: str
     message: str
 
 
 class Flaw(NamedTuple):
-    """One thing that a scanner found, by the name under which people know it.
+    """A vulnerability or other scanner finding.
 
     Attributes:
-        where: the package or the file. With the same name in the same place it is the same flaw.
+        id: its public identifier, such as a CVE or rule ID.
+        where: the package or file. Findings with the same `id` and `where` are the same finding.
     """
 
     id: str
@@ -44,26 +45,29 @@ class Flaw(NamedTuple):
 
 
 class Kind:
-    """What the portal knows of a kind.
+    """An evidence kind: how its reports are parsed, combined and displayed.
 
     Attributes:
-        title: what people call it, as a heading.
-        report: the same in a sentence, as in "No JUnit report for api 1.2."
-        hint: what it is for, in the list to choose from.
-        facts: name → what it is, for whoever writes a gate; empty where every report has names of its own.
-        presets: gates that are picked by clicking.
-        first_facts: what people want to see first; the database keeps no order of names.
-        facts_for_rules: facts that only rules need; with dots for those inside of others.
-        lists_failures: whether the fact `failures` names what went wrong, each with `name` and `message`.
-        names_flaws: whether ``flaws`` says one by one what was found.
-        columns: what stands above the table of `rows`.
-        reads_runs: whether several reports can only be read together with what each of them ran.
-        comes_in_parts: whether the files of a folder are one report, whatever each calls itself.
-        tracks_cases: whether ``what_stays`` compares reports case by case, so that one can replace many.
-        excuses_others: whether it takes findings away from others, which needs a right of its own.
-        predicate_types: beginnings of the types of signed statements that hold such a report.
-        reads_statements: whether it reads the signed statement itself, and not the report inside.
-        added_later: facts that reports lack which were read before there was such a fact.
+        title: the display name, used in headings.
+        report: the name used in sentences, as in "No JUnit report for api 1.2."
+        hint: the description shown in the list of kinds.
+        facts: description of each fact, for gate authors; empty if fact names vary by report.
+        presets: predefined gates offered in the policy editor.
+        first_facts: facts to display first, because the database does not preserve key order.
+        facts_for_rules: facts that gates can read but pages hide. Use dots for nested facts.
+        lists_failures: whether the `failures` fact lists entries with `name` and `message`.
+        names_flaws: whether ``flaws`` returns individual findings.
+        columns: column headings for the table of `rows`.
+        reads_runs: whether combining reports requires each report's `Parsed.ran`.
+        comes_in_parts: whether the files in a directory form one report, regardless of their names.
+        tracks_cases: whether ``what_stays`` compares individual cases, so one report can replace
+            many.
+        excuses_others: whether it suppresses findings of other reports, which needs its own
+            permission.
+        predicate_types: prefixes of the in-toto predicate types that contain such a report.
+        reads_statements: whether `parse` receives the whole in-toto statement instead of its
+            predicate.
+        added_later: default values for facts that older stored reports lack.
     """
 
     kind: str
@@ -77,7 +81,7 @@ class Kind:
     facts_for_rules: ClassVar[Collection[str]] = ()
     lists_failures: ClassVar[bool] = False
     names_flaws: ClassVar[bool] = False
-    columns: ClassVar[tuple[str, str]] = ("Test", "What it said")
+    columns: ClassVar[tuple[str, str]] = ("Test", "Message")
     reads_runs: ClassVar[bool] = False
     comes_in_parts: ClassVar[bool] = False
     tracks_cases: ClassVar[bool] = False
@@ -87,103 +91,106 @@ class Kind:
     added_later: ClassVar[Mapping[str, Json]] = {}
 
     def __init_subclass__(cls) -> None:
-        """Let every kind read without garbage collection: of a report nothing is garbage."""
+        """Pause garbage collection during each subclass's `parse`, where it would free nothing."""
         if "parse" in vars(cls):
-            cls.parse = without_collecting(cls.parse)  # type: ignore[method-assign]  # of the same signature
+            cls.parse = without_collecting(cls.parse)  # type: ignore[method-assign]  # same signature
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Read at most `limit` bytes; raise EvidenceRejected for what is no report of this kind."""
+        """Parse at most `limit` bytes. Raise EvidenceRejected if they are not a report of this kind."""
         raise NotImplementedError
 
     def looks_like(self, look: "Look") -> bool:
-        """Return whether a report that looks so is of this kind; asked where nobody said the kind.
+        """Return whether the file is a report of this kind. Used when an upload specifies no kind.
 
-        Narrow enough that no other kind says yes to the same.
+        The check must not match reports of any other kind.
         """
         return False
 
     def as_signed(self, parsed: Parsed, claims: Sequence[Mapping[str, str]]) -> Parsed:
-        """Return what a report says once its signatures were checked.
+        """Return the result to store after the report's signatures have been verified.
 
         Args:
-            claims: of each trusted signer what the certificate says; nobody signed where it is empty.
+            claims: the certificate claims of each trusted signer; empty if there is none.
         """
         return parsed
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
-        """Return what several reports say together: one answer, or several where they contradict each other.
+        """Combine several reports into one result, or into several if they conflict.
 
-        Whoever judges them has to be content with each answer. Unless a kind knows better, a value that
-        several reports have is taken from each of them in turn.
+        A gate must pass for every returned result. By default the facts are merged, and each
+        report's value for a conflicting fact produces a separate result.
         """
-        everything = _overlaid(reports)
-        answers: dict[str, Parsed] = {}
+        merged_facts = _overlaid(reports)
+        results: dict[str, Parsed] = {}
         for report in reports:
-            facts = _overlaid([Parsed(report.outcome, everything, ""), report])
-            answers.setdefault(
+            facts = _overlaid([Parsed(report.outcome, merged_facts, ""), report])
+            results.setdefault(
                 repr(facts), Parsed(worst(reports), facts, summaries(reports), report.name)
             )
-        return list(answers.values())
+        return list(results.values())
 
     def what_stays(self, earlier: Sequence[Parsed], later: Parsed) -> Iterator[Parsed | None]:
-        """Yield for each earlier report what still counts of it when a later one has come.
+        """Yield the part of each earlier report that still counts, or None if `later` replaces it.
 
-        Called for unnamed reports with the same tool and subject. By default, a report that calls itself
-        the same is a rerun, and nothing is left of the earlier one, unless the two have nothing in common.
+        Called for unnamed reports with the same tool and subject. By default, a report with the
+        same `Parsed.name` is a rerun and replaces the earlier one, unless their subjects do not
+        overlap.
         """
-        now = {*later.subjects, *self.speaks_of(later.facts)}
+        later_subjects = {*later.subjects, *self.speaks_of(later.facts)}
         for report in earlier:
-            before = {*report.subjects, *self.speaks_of(report.facts)}
-            is_another = before and now and not before & now
-            yield report if report.name != later.name or is_another else None
+            earlier_subjects = {*report.subjects, *self.speaks_of(report.facts)}
+            is_unrelated = (
+                earlier_subjects and later_subjects and not earlier_subjects & later_subjects
+            )
+            yield report if report.name != later.name or is_unrelated else None
 
     def is_newer(self, facts: Facts, other: Facts) -> bool:
-        """Return whether a report is newer than another by its own dates, so the other cannot replace it."""
+        """Return whether `facts` has a later date than `other`, which then cannot replace it."""
         return False
 
     def speaks_of(self, facts: Facts) -> frozenset[str]:
-        """Return the names of what a report is about; empty where that is the same for every report."""
+        """Return the names of the items a report covers; empty if all reports cover the same."""
         return frozenset()
 
     def may_be_silent(self, facts: Facts) -> bool:
-        """Return whether an inconclusive report is no obstacle where others of its kind have an answer."""
+        """Return whether an inconclusive report can be ignored when other reports have a result."""
         return False
 
     def as_asked(self, facts: Facts, names: Collection[str]) -> Facts:
-        """Return the facts for a rule that reads these names."""
+        """Return the facts to pass to a gate expression that reads `names`."""
         return {**self.added_later, **facts}
 
     def shown(self, facts: Facts) -> Iterator[tuple[str, Json]]:
-        """Yield the facts that people read, by their full names in words; lists are shown elsewhere."""
+        """Yield a label and value for each fact to display. Lists are displayed separately."""
         first = [name for name in self.first_facts if name in facts]
         for name in (*first, *sorted(facts.keys() - set(first))):
             yield from self._shown(name, facts[name])
 
     def rows(self, facts: Facts) -> Sequence["Row"]:
-        """Return what people read one by one, the worst first."""
+        """Return the rows of the details table, most severe first."""
         failures = map(as_mapping, as_list(facts["failures"]) if self.lists_failures else ())
-        return [Row(str(each["name"]), str(each["message"])) for each in failures]
+        return [Row(str(failure["name"]), str(failure["message"])) for failure in failures]
 
     def flaws(self, facts: Facts) -> Sequence[Flaw]:
-        """Return what a scanner found, the worst first."""
+        """Return the scanner's findings, most severe first."""
         return ()
 
     def _shown(self, name: str, value: Json) -> Iterator[tuple[str, Json]]:
         if name in self.facts_for_rules:
             return
         if isinstance(value, Mapping):
-            for inner, child in value.items():
-                yield from self._shown(f"{name}.{inner}", child)
+            for key, child in value.items():
+                yield from self._shown(f"{name}.{key}", child)
         elif not isinstance(value, list):
             yield name.replace("_", " "), value
 
     def remark(self, facts: Facts, names: Collection[str]) -> str:
-        """Return what has to be said beside the answer of a rule that reads these names; mostly nothing."""
+        """Return a note to show with the result of a gate that reads `names`. Usually empty."""
         return ""
 
 
 class OtherKind(Kind):
-    """A kind whose parser says no more of itself than it has to, or that nobody reads here."""
+    """Wraps a minimal `Parser`, or represents a stored kind whose parser is not installed."""
 
     def __init__(self, kind: str, parser: Parser | None = None) -> None:
         self.kind = kind
@@ -194,47 +201,47 @@ class OtherKind(Kind):
         self._parser = parser
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Let the parser read."""
+        """Delegate to the wrapped parser."""
         if self._parser is None:
-            raise NotImplementedError(f"Nobody reads {self.kind} here.")
+            raise NotImplementedError(f"No parser is installed for kind {self.kind}.")
         return self._parser.parse(stream, limit=limit)
 
 
 def worst(reports: Iterable[Parsed]) -> EvidenceOutcome:
-    """Return the worst outcome; what could not be told is worse than a definite no."""
+    """Return the worst outcome. `error` and `inconclusive` rank worse than `fail`."""
     return min((report.outcome for report in reports), key=_WORST_FIRST.index)
 
 
 def summaries(reports: Iterable[Parsed]) -> str:
-    """Return what the reports say, each thing once."""
+    """Join the reports' summaries, omitting duplicates."""
     return " ".join(dict.fromkeys(report.summary for report in reports if report.summary))
 
 
 def summed(reports: Sequence[Parsed], names: Iterable[str]) -> dict[str, Json]:
-    """Return the sums of the numbers of these names."""
+    """Return the sum of each named fact across the reports."""
     return {name: _sum(report.facts.get(name, 0) for report in reports) for name in names}
 
 
 def summed_if_known(reports: Sequence[Parsed], names: Iterable[str]) -> dict[str, Json]:
-    """Return the sums of the numbers that every report has; a sum with an unknown term is absent."""
-    known = [name for name in names if all(name in report.facts for report in reports)]
-    return summed(reports, known)
+    """Return the sum of each named fact, omitting facts that any report lacks."""
+    shared = [name for name in names if all(name in report.facts for report in reports)]
+    return summed(reports, shared)
 
 
 def name_of_all(reports: Iterable[Parsed]) -> str:
-    """Return the name that all of them have; empty where they have several."""
+    """Return the name shared by all reports, or an empty string if the names differ."""
     names = {report.name for report in reports}
     return names.pop() if len(names) == 1 else ""
 
 
 def as_list(value: Json) -> Sequence[Json]:
-    """Return a list among facts; an empty one for what is none."""
+    """Return the value if it is a list, otherwise an empty list."""
     return value if isinstance(value, list) else []
 
 
 def as_mapping(value: Json) -> Facts:
-    """Return an object among facts; an empty one for what is none."""
-    # The first question answers nearly always, and the second takes five times as long.
+    """Return the value if it is a mapping, otherwise an empty dict."""
+    # The dict check almost always decides, and is five times faster than the Mapping check.
     return value if isinstance(value, dict) or isinstance(value, Mapping) else {}  # noqa: SIM101 -- for speed
 
 
@@ -243,19 +250,19 @@ def _sum(numbers: Iterable[Json]) -> int | float:
 
 
 def _overlaid(reports: Iterable[Parsed]) -> dict[str, Json]:
-    """Return all values, where several reports have one that of the last."""
+    """Merge the reports' facts. Later reports take precedence."""
     facts: dict[str, Json] = {}
     for report in reports:
         facts = _over(facts, report.facts)
     return facts
 
 
-def _over(below: Facts, above: Facts) -> dict[str, Json]:
-    merged = dict(below)
-    for name, value in above.items():
-        under = merged.get(name)
-        if isinstance(under, Mapping) and isinstance(value, Mapping):
-            merged[name] = _over(under, value)
+def _over(base: Facts, overrides: Facts) -> dict[str, Json]:
+    merged = dict(base)
+    for name, value in overrides.items():
+        existing = merged.get(name)
+        if isinstance(existing, Mapping) and isinstance(value, Mapping):
+            merged[name] = _over(existing, value)
         else:
             merged[name] = value
     return merged

@@ -15,74 +15,78 @@ from releases.parsers.model_card import ImportedCard
 from releases.parsers.registry import ParserRegistry
 
 _MADE_HERE: Final[Mapping[str, Kind]] = {ImportedCard.kind: ImportedCard()}
-"""Kinds that are entered by the portal itself and cannot be sent."""
+"""Kinds that Gatehouse creates itself. They cannot be uploaded."""
 
 DROP_IN_PACKAGE: Final = "releases.parsers"
-"""The documented place for an operator's own parser, in a file that is named after its kind."""
+"""The documented package for an operator's own parser, in a module named after its kind."""
 
 _elsewhere: list[Callable[[str], Kind | None]] = []
 
 
 def look_elsewhere(find: Callable[[str], Kind | None]) -> None:
-    """Let further kinds be found, such as those made on a page."""
+    """Register a function that finds additional kinds by name, such as custom kinds."""
     _elsewhere.append(find)
 
 
 def parser_paths() -> Mapping[str, str]:
-    """Return kind → dotted path: the built-in ones, and what the operator added or replaced."""
+    """Return the parser class path of each kind, including the operator's additions and overrides."""
     return {**_built_in(), **settings.EVIDENCE_PARSERS}
 
 
 @cache
 def _built_in() -> Mapping[str, str]:
-    found = {
-        each.kind: each
+    classes = {
+        kind_class.kind: kind_class
         for module in load_modules(parsers, recursive=True)
-        for each in _kinds_in(module)
+        for kind_class in _kinds_in(module)
     }
     for module in load_modules(import_module(DROP_IN_PACKAGE)):
         name = module.__name__.rpartition(".")[2]
-        found |= {each.kind: each for each in _kinds_in(module) if each.kind == name}
+        classes |= {
+            kind_class.kind: kind_class
+            for kind_class in _kinds_in(module)
+            if kind_class.kind == name
+        }
     return {
-        name: f"{each.__module__}.{each.__name__}"
-        for name, each in sorted(found.items())
+        name: f"{kind_class.__module__}.{kind_class.__name__}"
+        for name, kind_class in sorted(classes.items())
         if name not in _MADE_HERE
     }
 
 
 def _kinds_in(module: ModuleType) -> list[type[Kind]]:
     return [
-        each
-        for each in vars(module).values()
-        if type(each) is type(Kind) and issubclass(each, Kind) and vars(each).get("kind")
+        value
+        for value in vars(module).values()
+        if type(value) is type(Kind) and issubclass(value, Kind) and vars(value).get("kind")
     ]
 
 
 def kinds_to_send() -> tuple[Kind, ...]:
-    """Return the kinds that are code, as which reports may be sent."""
+    """Return the uploadable kinds that are defined in code."""
     return tuple(kind_named(name) for name in parser_paths())
 
 
 def kinds_naming_flaws() -> tuple[Kind, ...]:
-    """Return those whose reports say one by one what a scanner found."""
+    """Return the kinds whose reports list individual scanner findings."""
     return tuple(kind for kind in kinds_to_send() if kind.names_flaws)
 
 
 def kind_to_send(name: str) -> Kind:
-    """Return the kind; raise EvidenceRejected where there is none of that name."""
+    """Return an uploadable kind. Raise EvidenceRejected if the name is unknown."""
     return _known(name, parser_paths().get(name))
 
 
 def kind_named(name: str) -> Kind:
-    """Return the kind, also one that nobody reads any more."""
+    """Return a kind by name, or a placeholder if its parser is no longer installed."""
     if path := settings.EVIDENCE_PARSERS.get(name) or _built_in().get(name):
         return _known(name, path)
-    found = (find(name) for find in _elsewhere)
-    return _MADE_HERE.get(name) or next(filter(None, found), None) or OtherKind(name)
+    candidates = (find(name) for find in _elsewhere)
+    return _MADE_HERE.get(name) or next(filter(None, candidates), None) or OtherKind(name)
 
 
 @lru_cache
 def _known(name: str, _path: str | None) -> Kind:
-    """Keep the kind for as long as the settings name the same path for it."""
+    """Load a kind. `_path` is part of the cache key, so a settings change takes effect."""
     parser = ParserRegistry(parser_paths()).get(name)
     return parser if isinstance(parser, Kind) else OtherKind(name, parser)

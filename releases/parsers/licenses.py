@@ -1,6 +1,7 @@
-"""Licences as SBOMs state them, and whether a policy allows them.
+"""Normalizes SBOM license expressions and evaluates them against allow and deny lists.
 
-`MIT OR GPL-3.0-only` may be used under MIT, `MIT AND GPL-3.0-only` may not: the whole expression decides.
+The whole expression is evaluated: if only MIT is allowed, `MIT OR GPL-3.0-only` passes and `MIT AND
+GPL-3.0-only` does not.
 """
 
 import re
@@ -18,7 +19,7 @@ _IN_A_NAME: Final = re.compile(r"[^A-Za-z0-9.]+")
 
 
 class Standing(IntEnum):
-    """What a policy says of a licence; of several that all hold the highest counts."""
+    """A policy's verdict on a license. For licenses joined with AND, the highest value applies."""
 
     ALLOWED = 0
     UNKNOWN = 1
@@ -26,31 +27,32 @@ class Standing(IntEnum):
 
 
 @lru_cache(maxsize=8192)
-def expression_of(stated: tuple[str, ...]) -> str:
-    """Return the SPDX expression of licences that hold together, with today's ids.
+def expression_of(licenses: tuple[str, ...]) -> str:
+    """Combine a component's licenses into one SPDX expression with current identifiers.
 
-    A free text becomes a name of its own, such as `LicenseRef-Apache-Software-License`, as SPDX has it.
+    Free text becomes a custom identifier such as `LicenseRef-Apache-Software-License`.
     """
-    parts = dict.fromkeys(map(_expression, stated))
-    several = [f"({each})" if " OR " in each else each for each in parts]
-    return " AND ".join(several) if len(parts) > 1 else next(iter(parts), NOT_STATED)
+    parts = dict.fromkeys(map(_expression, licenses))
+    operands = [f"({part})" if " OR " in part else part for part in parts]
+    return " AND ".join(operands) if len(parts) > 1 else next(iter(parts), NOT_STATED)
 
 
 def ids_in(expression: str) -> tuple[str, ...]:
-    """Return every licence that the expression names."""
+    """Return the identifiers of all licenses in the expression."""
     return _ids(_parsed(expression))
 
 
 def is_known(license_id: str) -> bool:
-    """Return whether SPDX lists the licence."""
+    """Return whether the license is on the SPDX license list."""
     return license_id.partition(" WITH ")[0] in _listed()
 
 
 def standing_of(expression: str, *, allow: tuple[str, ...], deny: tuple[str, ...]) -> Standing:
-    """Return whether software under that expression may be used.
+    """Return whether software under the license expression may be used.
 
     Args:
-        allow: names, with * as in a shell; empty: every one that SPDX lists and `deny` does not name.
+        allow: identifiers, with shell-style wildcards. If empty, every SPDX license that is not in
+            `deny` is allowed.
     """
     if expression == NOT_STATED:
         return Standing.UNKNOWN
@@ -60,13 +62,13 @@ def standing_of(expression: str, *, allow: tuple[str, ...], deny: tuple[str, ...
 def _judged(node: Any, allow: tuple[str, ...], deny: tuple[str, ...]) -> Standing:
     if not getattr(node, "args", ()):
         return _of_one(_name(node), allow, deny)
-    parts = [_judged(each, allow, deny) for each in node.args]
+    parts = [_judged(operand, allow, deny) for operand in node.args]
     return min(parts) if node.operator.strip() == "OR" else max(parts)
 
 
 def _of_one(name: str, allow: tuple[str, ...], deny: tuple[str, ...]) -> Standing:
     if name in allow:
-        return Standing.ALLOWED  # also `GPL-2.0-only WITH …` where `GPL-*` is denied
+        return Standing.ALLOWED  # an exact match overrides a deny pattern like `GPL-*`
     names = {name, name.partition(" WITH ")[0]}
     if _is_named(names, deny):
         return Standing.DENIED
@@ -82,8 +84,8 @@ def _is_named(names: set[str], patterns: tuple[str, ...]) -> bool:
 
 
 @lru_cache(maxsize=8192)
-def _expression(stated: str) -> str:
-    text = clip(stated, _LONGEST)
+def _expression(license_text: str) -> str:
+    text = clip(license_text, _LONGEST)
     try:
         parsed = _licensing().parse(text, validate=False)
     except Exception:  # noqa: BLE001 -- it raises AttributeError and others for texts such as "MIT OR"
@@ -101,7 +103,7 @@ def _parsed(expression: str) -> Any:
 def _ids(node: Any) -> tuple[str, ...]:
     if not getattr(node, "args", ()):
         return (_name(node),)
-    return tuple(dict.fromkeys(name for each in node.args for name in _ids(each)))
+    return tuple(dict.fromkeys(name for operand in node.args for name in _ids(operand)))
 
 
 def _name(node: Any) -> str:
@@ -110,7 +112,7 @@ def _name(node: Any) -> str:
 
 @cache
 def _licensing() -> Any:
-    # Loaded when first needed: it reads the whole list of SPDX.
+    # Imported lazily because it loads the entire SPDX license list.
     from license_expression import get_spdx_licensing  # type: ignore[import-untyped]  # noqa: PLC0415
 
     return get_spdx_licensing()

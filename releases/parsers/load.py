@@ -1,4 +1,4 @@
-"""Load tests: how many requests failed, and how long they took."""
+"""Parser for load test results: error rates and response times."""
 
 from math import ceil
 from typing import BinaryIO, Final
@@ -20,39 +20,39 @@ LARGEST: Final = 32 * 1024 * 1024
 _ENDPOINTS: Final = 200
 _BEGINS: Final = 4096
 _LINES_ABOVE: Final = 10
-"""Lines of a spreadsheet before that with the names of the columns."""
+"""Number of leading lines in which to search for the CSV header."""
 
 
 class LoadTest(Kind):
-    """Facts: requests, failed_requests, error_percent, percentiles in milliseconds, thresholds, endpoints."""
+    """The `load` evidence kind. Response times are in milliseconds."""
 
     kind = "load"
     version = "3"
     title = "Load test"
-    report = "report of a load test"
-    hint = "Load: k6, JMeter, Locust or Gatling"
+    report = "load test report"
+    hint = "Load test: k6, JMeter, Locust or Gatling"
     facts = {
         "requests": "requests",
-        "failed_requests": "requests that failed",
-        "error_percent": "of 100, rounded up",
-        "requests_per_second": "on average",
-        "duration_seconds": "how long it took",
-        "mean_ms": "mean time",
-        "median_ms": "half took at most",
-        "p90_ms": "90 % took at most",
-        "p95_ms": "95 % took at most",
-        "p99_ms": "99 % took at most",
-        "max_ms": "the longest",
-        "checks_passed": "of k6",
-        "checks_failed": "of k6",
-        "thresholds_passed": "of k6",
-        "thresholds_failed": "of k6; absent where there are none",
-        "endpoints": "the same for each address",
+        "failed_requests": "number of failed requests",
+        "error_percent": "percentage of failed requests, rounded up",
+        "requests_per_second": "average request rate",
+        "duration_seconds": "duration of the test",
+        "mean_ms": "mean response time",
+        "median_ms": "median response time",
+        "p90_ms": "90th percentile response time",
+        "p95_ms": "95th percentile response time",
+        "p99_ms": "99th percentile response time",
+        "max_ms": "maximum response time",
+        "checks_passed": "number of passed k6 checks",
+        "checks_failed": "number of failed k6 checks",
+        "thresholds_passed": "number of passed k6 thresholds",
+        "thresholds_failed": "number of failed k6 thresholds; absent if none are defined",
+        "endpoints": "the same statistics by endpoint",
     }
     presets = (
         Preset(
             "fast-enough",
-            "95 % of requests take at most {milliseconds} ms, at most {percent} % fail",
+            "p95 latency is at most {milliseconds} ms and at most {percent}% of requests fail",
             "evidence.p95_ms <= {milliseconds} && evidence.error_percent <= {percent}",
             {"milliseconds": 500, "percent": 1},
         ),
@@ -61,84 +61,83 @@ class LoadTest(Kind):
     facts_for_rules = ("endpoints",)
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether a tool for load writes so."""
         return is_load(look.document) or _is_table(look.begins)
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return the numbers in `stream`; raise EvidenceRejected for any other report."""
         limit = min(limit, LARGEST)
-        begins = stream.read(_BEGINS)
+        head = stream.read(_BEGINS)
         stream.seek(0)
-        if _is_table(begins.decode(encoding_marked(begins) or "utf-8", errors="replace")):
-            load = in_lines(read_text(stream, limit=limit))
+        if _is_table(head.decode(encoding_marked(head) or "utf-8", errors="replace")):
+            result = in_lines(read_text(stream, limit=limit))
         else:
-            found = read_load(read_document(stream, limit=limit))
-            if found is None:
+            json_result = read_load(read_document(stream, limit=limit))
+            if json_result is None:
                 raise EvidenceRejected(
-                    "The report is of no load test that is known: k6's summary, statistics.json or results "
-                    "of JMeter, Locust's _stats.csv or JSON, or stats.json of Gatling."
+                    "The load test format is not supported. Upload a k6 summary, JMeter's "
+                    "statistics.json or results CSV, Locust's _stats.csv or JSON, or Gatling's "
+                    "stats.json."
                 )
-            load = found
-        facts = _facts(load)
-        outcome, said = _judged(load, facts)
+            result = json_result
+        facts = _facts(result)
+        outcome, summary = _judged(result, facts)
         return Parsed(
             outcome,
             facts,
-            said,
-            load.tool,
-            holds_secrets=load.holds_secrets,
-            tools=(load.tool,),
-            subjects=list(load.endpoints),
+            summary,
+            result.tool,
+            holds_secrets=result.holds_secrets,
+            tools=(result.tool,),
+            subjects=list(result.endpoints),
         )
 
 
-def _is_table(begins: str) -> bool:
-    if begins.lstrip("\ufeff \t\r\n").startswith(("{", "[")):
+def _is_table(head: str) -> bool:
+    if head.lstrip("\ufeff \t\r\n").startswith(("{", "[")):
         return False
-    return any(has_columns(line) for line in begins.splitlines()[:_LINES_ABOVE])
+    return any(has_columns(line) for line in head.splitlines()[:_LINES_ABOVE])
 
 
-def _facts(load: Load) -> dict[str, Json]:
-    busiest = sorted(load.endpoints.items(), key=lambda each: -each[1].requests)
+def _facts(result: Load) -> dict[str, Json]:
+    busiest = sorted(result.endpoints.items(), key=lambda endpoint: -endpoint[1].requests)
     facts: dict[str, Json] = {
-        **_numbers(load.total),
-        "endpoints": {clip(name, 200): _numbers(each) for name, each in busiest[:_ENDPOINTS]},
+        **_numbers(result.total),
+        "endpoints": {clip(name, 200): _numbers(stats) for name, stats in busiest[:_ENDPOINTS]},
     }
-    if load.seconds is not None:
-        facts["duration_seconds"] = round(load.seconds, 3)
-    if load.checks is not None:
-        facts["checks_passed"], facts["checks_failed"] = load.checks
-    if load.thresholds is not None:
-        facts["thresholds_passed"], facts["thresholds_failed"] = load.thresholds
+    if result.seconds is not None:
+        facts["duration_seconds"] = round(result.seconds, 3)
+    if result.checks is not None:
+        facts["checks_passed"], facts["checks_failed"] = result.checks
+    if result.thresholds is not None:
+        facts["thresholds_passed"], facts["thresholds_failed"] = result.thresholds
     return facts
 
 
-def _numbers(of: Numbers) -> dict[str, Json]:
-    facts: dict[str, Json] = {"requests": of.requests}
-    if of.failed is not None:
-        facts["failed_requests"] = of.failed
-    if of.failed is not None and of.requests > 0:
-        # Rounded up: one request that failed is not none.
-        facts["error_percent"] = ceil(of.failed * 10_000 / of.requests) / 100
-    facts |= {name: round(of.times[name], 3) for name in TIMES if name in of.times}
-    if of.per_second is not None:
-        facts["requests_per_second"] = round(of.per_second, 3)
+def _numbers(stats: Numbers) -> dict[str, Json]:
+    facts: dict[str, Json] = {"requests": stats.requests}
+    if stats.failed is not None:
+        facts["failed_requests"] = stats.failed
+    if stats.failed is not None and stats.requests > 0:
+        # Round up so that a single failed request never shows as 0%.
+        facts["error_percent"] = ceil(stats.failed * 10_000 / stats.requests) / 100
+    facts |= {name: round(stats.times[name], 3) for name in TIMES if name in stats.times}
+    if stats.per_second is not None:
+        facts["requests_per_second"] = round(stats.per_second, 3)
     return facts
 
 
-def _judged(load: Load, facts: Facts) -> tuple[EvidenceOutcome, str]:
-    if load.total.requests <= 0:
-        return EvidenceOutcome.INCONCLUSIVE, f"{load.tool} sent no request."
-    said = f"{load.total.requests} requests"
+def _judged(result: Load, facts: Facts) -> tuple[EvidenceOutcome, str]:
+    if result.total.requests <= 0:
+        return EvidenceOutcome.INCONCLUSIVE, f"{result.tool} sent no requests."
+    summary = f"{result.total.requests} requests"
     if "error_percent" in facts:
-        said += f", {facts['error_percent']:g} % of them failed"
+        summary += f", {facts['error_percent']:g}% failed"
     if "p95_ms" in facts:
-        said += f"; 95 % took at most {facts['p95_ms']:g} ms"
-    if load.thresholds and load.thresholds[1]:
-        crossed = (
+        summary += f"; p95 latency {facts['p95_ms']:g} ms"
+    if result.thresholds and result.thresholds[1]:
+        threshold_count = (
             "1 threshold was"
-            if load.thresholds[1] == 1
-            else f"{load.thresholds[1]} thresholds were"
+            if result.thresholds[1] == 1
+            else f"{result.thresholds[1]} thresholds were"
         )
-        return EvidenceOutcome.FAIL, f"{said}. {crossed} crossed."
-    return EvidenceOutcome.PASS, f"{said}."
+        return EvidenceOutcome.FAIL, f"{summary}. {threshold_count} crossed."
+    return EvidenceOutcome.PASS, f"{summary}."

@@ -1,4 +1,4 @@
-"""What a report looks like before anybody reads it: enough to tell its kind."""
+"""Reads just enough of a report to detect its kind."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -17,19 +17,19 @@ _BEGINS: Final = 64 * 1024
 
 
 class _RootSeen(Exception):
-    """Nothing after the root matters."""
+    """Raised to stop parsing after the root element."""
 
 
 @dataclass(frozen=True, slots=True)
 class Look:
-    """A report from outside.
+    """The parts of an uploaded file that are used to detect its kind.
 
     Attributes:
-        root: the name of the outermost element of XML, without its namespace; empty for anything else.
-        namespace: of that element.
-        attributes: those of that element.
-        document: the value of JSON; None for anything else.
-        begins: the first characters of any other text.
+        root: the XML root element's name without its namespace; empty for other formats.
+        namespace: the root element's namespace.
+        attributes: the root element's attributes.
+        document: the parsed JSON; None for other formats.
+        begins: the start of the text if it is neither XML nor JSON.
     """
 
     root: str = ""
@@ -40,31 +40,31 @@ class Look:
 
     @property
     def members(self) -> Facts:
-        """The members of a JSON object; none for anything else."""
+        """The fields of a JSON object; empty for other documents."""
         return as_mapping(self.document)
 
 
 class _Root:
     def __init__(self) -> None:
-        self.seen = Look()
+        self.preview = Look()
 
     def start(self, tag: str, attributes: Mapping[str, str]) -> None:
         namespace, _, name = tag.rpartition("}")
-        self.seen = Look(name, namespace, dict(attributes))
+        self.preview = Look(name, namespace, dict(attributes))
         raise _RootSeen
 
     def end(self, tag: str) -> None:
-        """Never comes."""
+        """Never called, because `start` stops the parser."""
 
     def data(self, text: str) -> None:
-        """Never comes."""
+        """Never called, because `start` stops the parser."""
 
 
 def look_at(stream: BinaryIO, *, limit: int) -> Look:
-    """Return how the report looks; the stream stands at its beginning afterwards.
+    """Return a preview of the report and rewind the stream.
 
     Raises:
-        EvidenceRejected: it is empty, too large or no text.
+        EvidenceRejected: the file is empty, too large or not text.
     """
     stream.seek(0)
     try:
@@ -74,12 +74,12 @@ def look_at(stream: BinaryIO, *, limit: int) -> Look:
 
 
 def root_of(stream: BinaryIO, *, limit: int) -> str:
-    """Return the name of the outermost element; empty for what is no XML. The stream is rewound."""
+    """Return the XML root element's name, or an empty string if not XML. Rewinds the stream."""
     root = _Root()
     try:
         feed_xml(stream, root, limit=limit, names_document_type=True)
     except _RootSeen:
-        return root.seen.root
+        return root.preview.root
     except EvidenceRejected:
         return ""
     finally:
@@ -92,12 +92,12 @@ def _look(stream: BinaryIO, limit: int) -> Look:
     try:
         feed_xml(stream, root, limit=limit, names_document_type=True)
     except _RootSeen:
-        return root.seen
+        return root.preview
     except EvidenceRejected:
         stream.seek(0)
     text = read_text(stream, limit=limit)
     if text.lstrip()[:1] in {"{", "["}:
-        # Of several documents in one file, as yarn and govulncheck write them, the first one tells.
+        # Yarn and govulncheck write several documents to one file. The first identifies the format.
         first, *more = islice(documents_of_a_tool(text), 2)
         return Look(document=[first] if more else first)
     return Look(begins=text[:_BEGINS])

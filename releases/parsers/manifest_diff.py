@@ -1,6 +1,7 @@
-"""What an upgrade would change in a cluster: `helm diff upgrade --output structured` (`diff/structured.go`).
+"""Parser for `helm diff upgrade --output structured` (`diff/structured.go`).
 
-Values are in the file, with `--show-secrets` those of Secrets too, so it is not kept.
+The report contains field values, including Secrets with `--show-secrets`, so the file is not
+stored.
 """
 
 from collections import Counter
@@ -30,73 +31,73 @@ _COUNTS: Final = ("added", "removed", "changed")
 
 
 class ManifestDiff(Kind):
-    """Facts: added, removed, changed, by_kind, removed_objects, images."""
+    """The `manifest_diff` evidence kind: the changes that an upgrade would make to a cluster."""
 
     kind = "manifest_diff"
     version = "2"
-    title = "Changes in the cluster"
-    report = "comparison of manifests"
-    hint = "Kubernetes: what an upgrade would change (helm diff --output structured)"
+    title = "Manifest diff"
+    report = "manifest diff"
+    hint = "Kubernetes: changes that an upgrade would make (helm diff --output structured)"
     facts = {
-        "added": "objects that would be new",
-        "removed": "objects that would go",
-        "changed": "objects that would change",
-        "by_kind": "how many of each kind",
-        "removed_objects": "the first 100",
-        "images": "images that would be new, with their object",
+        "added": "number of objects to add",
+        "removed": "number of objects to remove",
+        "changed": "number of objects to change",
+        "by_kind": "number of affected objects by Kubernetes kind",
+        "removed_objects": "the first 100 objects to remove",
+        "images": "new images, with the objects that use them",
     }
     presets = (
-        Preset("nothing-removed", "Nothing is removed from the cluster", "evidence.removed == 0"),
+        Preset(
+            "nothing-removed", "No objects are removed from the cluster", "evidence.removed == 0"
+        ),
     )
     first_facts = _COUNTS
-    columns = ("Object", "What happens")
+    columns = ("Object", "Change")
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether helm diff writes so."""
         return _is_diff(look.document)
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return what would change; raise EvidenceRejected for any other report."""
         document = read_json_of_a_tool(stream, limit=min(limit, LARGEST))
         if document != [] and not _is_diff(document):
             raise EvidenceRejected(
-                "The report is no comparison of manifests: helm diff upgrade … --output structured."
+                "The file is not a manifest diff. Generate one with helm diff upgrade … --output structured."
             )
-        # A change type that is unknown here, such as OWNERSHIP, is still a change.
-        real = [
+        # An unknown change type, such as OWNERSHIP, still counts as a change.
+        changes = [
             (_CHANGES.get(text(entry, "changeType"), "changed"), entry)
             for entry in objects(document)
         ]
-        counts = Counter(change for change, _ in real)
-        removed = [_name(each) for change, each in real if change == "removed"]
+        counts = Counter(change for change, _ in changes)
+        removed = [_name(entry) for change, entry in changes if change == "removed"]
         facts: dict[str, Json] = {
             **{name: counts[name] for name in _COUNTS},
             "by_kind": dict(
-                Counter(clip(text(each, "kind"), 100) for _, each in real).most_common(_LISTED)
+                Counter(clip(text(entry, "kind"), 100) for _, entry in changes).most_common(_LISTED)
             ),
             "removed_objects": list(removed[:_LISTED]),
-            "images": [one for _, each in real for one in _images(each)][:_LISTED],
+            "images": [image for _, entry in changes for image in _images(entry)][:_LISTED],
         }
-        said = ", ".join(f"{counts[name]} {name}" for name in _COUNTS if counts[name])
-        sentence = f"{said} in the cluster." if said else "Nothing would change."
-        namespaces = {text(entry, "namespace") for _, entry in real} - {""}
-        return Parsed(
-            EvidenceOutcome.PASS, facts, sentence, holds_secrets=True, subjects=namespaces
-        )
+        count_list = ", ".join(f"{counts[name]} {name}" for name in _COUNTS if counts[name])
+        summary = f"{count_list} in the cluster." if count_list else "No changes."
+        namespaces = {text(entry, "namespace") for _, entry in changes} - {""}
+        return Parsed(EvidenceOutcome.PASS, facts, summary, holds_secrets=True, subjects=namespaces)
 
     def rows(self, facts: Facts) -> Sequence[Row]:
-        """Return what would go."""
-        return [Row(str(each), "removed") for each in as_list(facts["removed_objects"])]
+        """Return the objects that would be removed."""
+        return [Row(str(name), "removed") for name in as_list(facts["removed_objects"])]
 
 
 def _is_diff(document: Json) -> bool:
-    found = list(objects(document))
-    return bool(found) and all({"changeType", "kind", "name"} <= each.keys() for each in found)
+    entries = list(objects(document))
+    return bool(entries) and all(
+        {"changeType", "kind", "name"} <= entry.keys() for entry in entries
+    )
 
 
 def _name(entry: Facts) -> str:
-    words = (text(entry, "kind"), text(entry, "namespace"), text(entry, "name"))
-    return clip(" ".join(filter(None, words)), 300)
+    parts = (text(entry, "kind"), text(entry, "namespace"), text(entry, "name"))
+    return clip(" ".join(filter(None, parts)), 300)
 
 
 def _images(entry: Facts) -> Iterator[Json]:

@@ -1,4 +1,4 @@
-"""Names of metrics: what a gate expression can address with a dot, as in `evidence.latency.p95_ms`."""
+"""Normalizes metric names so that gate expressions can use them, as in `evidence.latency.p95_ms`."""
 
 import re
 from typing import Final
@@ -7,29 +7,32 @@ from releases.parsers.bounded_read import clip
 from releases.parsers.errors import EvidenceRejected
 
 METRIC_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,63}")
-#: CEL's own words: `evidence.in` is no expression.
+# CEL keywords: `evidence.in` is a syntax error.
 _RESERVED: Final = frozenset({"in", "true", "false", "null"})
-#: Spaces and marks of ASCII but the dot.
+# Spaces and ASCII punctuation, except the dot.
 _MARKS: Final = re.compile(r"[ !-\-/:-@\[-^`{-~]+")
 
 
-def sayable(written: str) -> str:
-    """Return the name that a rule can say: `f1-score` and `val/loss` are `f1_score` and `val_loss`.
+def sayable(raw_name: str) -> str:
+    """Return a name that expressions can use, such as `f1_score` for `f1-score`.
 
-    Not where that would be guessing: a dot leads into an object, and a letter that is left out is missed.
+    Names with dots or non-ASCII letters are rejected: a dot implies nesting, and dropping a letter
+    would change the name.
     """
-    name = _MARKS.sub("_", written).strip("_") if _MARKS.search(written) else written
+    name = _MARKS.sub("_", raw_name).strip("_") if _MARKS.search(raw_name) else raw_name
     if name in _RESERVED:
-        raise EvidenceRejected(f"A metric may not be named {name}, a word of the rule language.")
+        raise EvidenceRejected(
+            f"A metric cannot be named {name} because that is a reserved word in gate expressions."
+        )
     if not METRIC_NAME.fullmatch(name):
         raise EvidenceRejected(
-            f"The metric name {clip(ascii(written), 60)} cannot be used in a rule: names have letters,"
-            " digits and underscores, do not start with a digit, and are at most 64 long"
-            f"{_suggestion(written)}."
+            f"The metric name {clip(ascii(raw_name), 60)} cannot be used in a gate expression. "
+            "Use at most 64 letters, digits and underscores, and do not start with a "
+            f"digit{_suggestion(raw_name)}."
         )
     return name
 
 
 def _suggestion(name: str) -> str:
-    better = re.sub(r"[^A-Za-z0-9]+", "_", name).strip("_")
-    return f"; {better} would do" if METRIC_NAME.fullmatch(better) else ""
+    suggested = re.sub(r"[^A-Za-z0-9]+", "_", name).strip("_")
+    return f"; for example, {suggested}" if METRIC_NAME.fullmatch(suggested) else ""

@@ -1,4 +1,4 @@
-"""Metrics: a plain JSON object of named numbers, texts and truth values, `gatehouse.metrics/v1`."""
+"""Parser for `gatehouse.metrics/v1`: a JSON object of named numbers, strings and booleans."""
 
 from collections.abc import Mapping
 from typing import BinaryIO, Final, TypeAlias
@@ -24,7 +24,7 @@ _NAMED_IN_SUMMARY: Final = 5
 
 
 class MetricsParser(Kind):
-    """Reads `gatehouse.metrics/v1`; the facts are the object itself, with names that a rule can say."""
+    """The `metrics` evidence kind. The facts are the uploaded object with normalized names."""
 
     kind = "metrics"
     version = "2"
@@ -34,11 +34,10 @@ class MetricsParser(Kind):
     facts_for_rules = frozenset({"schema"})
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether it says so itself: any object may be one."""
+        """Match only on an explicit `schema`, because any JSON object could be a metrics report."""
         return look.members.get("schema") == SCHEMA
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return the metrics of `stream`; raise EvidenceRejected for anything else."""
         try:
             document = read_json(stream, limit=min(limit, LARGEST))
         except EvidenceRejected:
@@ -46,59 +45,64 @@ class MetricsParser(Kind):
                 raise EvidenceRejected(WHAT_TO_DO) from None
             raise
         if not isinstance(document, Mapping):
-            raise EvidenceRejected("Metrics are one JSON object of names and values.")
+            raise EvidenceRejected("A metrics report must be a JSON object of names and values.")
         if document.get("schema", SCHEMA) != SCHEMA:
-            raise EvidenceRejected(f"The metrics' schema is not {SCHEMA}.")
+            raise EvidenceRejected(f"The metrics report's schema must be {SCHEMA}.")
         names: list[str] = []
         facts = _facts(document, (), names)
         if "schema" in facts:
             names.remove("schema")
         if not names:
-            return Parsed(EvidenceOutcome.INCONCLUSIVE, facts, "The metrics hold no value.")
+            return Parsed(
+                EvidenceOutcome.INCONCLUSIVE, facts, "The metrics report contains no values."
+            )
         return Parsed(EvidenceOutcome.PASS, facts, _summary(names))
 
     def speaks_of(self, facts: Facts) -> frozenset[str]:
-        """Return the names of the numbers; texts say what they are about."""
+        """Return the names of all facts except strings, which only describe the measurement."""
         return frozenset(name for name, value in facts.items() if not isinstance(value, str))
 
 
-def _facts(metrics: Mapping[str, Json], inside: tuple[str, ...], names: list[str]) -> _Facts:
-    """Return the object as rules read it, and add the full names of its values to `names`."""
-    if len(inside) >= DEEPEST:
+def _facts(metrics: Mapping[str, Json], parent_path: tuple[str, ...], names: list[str]) -> _Facts:
+    """Return the object with normalized names, and append each value's dotted name to `names`."""
+    if len(parent_path) >= DEEPEST:
         raise EvidenceRejected(
-            f"{'.'.join(inside)} is nested deeper than the {DEEPEST} levels metrics may have."
+            f"{'.'.join(parent_path)} is nested too deeply. Metrics can have at most {DEEPEST} levels."
         )
     facts: _Facts = {}
-    for written, value in metrics.items():
-        name = sayable(written)
+    for raw_name, value in metrics.items():
+        name = sayable(raw_name)
         if name in facts:
             raise EvidenceRejected(
-                f"The metric {clip(written, 60)} would be read as {name}, and that name is taken."
+                f"The metric {clip(raw_name, 60)} is normalized to {name}, which another metric "
+                "already uses. Rename one of them."
             )
-        facts[name] = _value((*inside, name), value, names)
+        facts[name] = _value((*parent_path, name), value, names)
         if len(names) > MOST_VALUES:
-            raise EvidenceRejected(f"The metrics hold more than {MOST_VALUES} values.")
+            raise EvidenceRejected(f"The report has more than {MOST_VALUES} metric values.")
     return facts
 
 
 def _value(path: tuple[str, ...], value: Json, names: list[str]) -> Json:
-    where = ".".join(path)
+    dotted_name = ".".join(path)
     match value:
         case Mapping():
             return _facts(value, path, names)
         case None:
-            raise EvidenceRejected(f"{where} is null; leave the name out or give it a value.")
+            raise EvidenceRejected(f"{dotted_name} is null. Remove it or give it a value.")
         case str() if len(value) > LONGEST_TEXT:
-            raise EvidenceRejected(f"{where} is longer than {LONGEST_TEXT} characters.")
+            raise EvidenceRejected(f"{dotted_name} is longer than {LONGEST_TEXT} characters.")
         case str() | bool() | int() | float():
-            names.append(where)
+            names.append(dotted_name)
             return value
         case _:
-            raise EvidenceRejected(f"{where} is a list; metrics are numbers, texts and booleans.")
+            raise EvidenceRejected(
+                f"{dotted_name} is a list. Metrics must be numbers, strings or booleans."
+            )
 
 
 def _summary(names: list[str]) -> str:
-    shown = ", ".join(names[:_NAMED_IN_SUMMARY])
+    name_list = ", ".join(names[:_NAMED_IN_SUMMARY])
     more = f" and {len(names) - _NAMED_IN_SUMMARY} more" if len(names) > _NAMED_IN_SUMMARY else ""
     count = "1 value" if len(names) == 1 else f"{len(names)} values"
-    return f"{count}: {clip(shown, 400)}{more}."
+    return f"{count}: {clip(name_list, 400)}{more}."

@@ -1,10 +1,10 @@
-"""Documents of other tools from which a model card was taken over (`releases/cards`)."""
+"""Evidence kind for the source document of an imported model card."""
 
 from releases.parsers.kind import Kind
 
 
 class ImportedCard(Kind):
-    """Entered with the card; nobody sends it as evidence."""
+    """Stored when a model card is imported. It cannot be uploaded as evidence."""
 
     kind = "model_card"
     version = ""

@@ -1,6 +1,7 @@
-"""Tests of a model: checks that it passes or fails, rather than numbers.
+"""Parser for pass/fail model tests from Giskard, deepchecks and promptfoo.
 
-Sources: `Giskard-AI/giskard` suite.py, `deepchecks/deepchecks` serialization, `promptfoo/promptfoo` types.
+Sources: `Giskard-AI/giskard` suite.py, `deepchecks/deepchecks` serialization, `promptfoo/promptfoo`
+types.
 """
 
 from collections import Counter
@@ -35,14 +36,14 @@ class _Check(NamedTuple):
 def _is_giskard(document: Json) -> bool:
     tests = as_mapping(document)
     return bool(tests) and all(
-        {"result", "metric_value"} <= as_mapping(each).keys() for each in tests.values()
+        {"result", "metric_value"} <= as_mapping(test).keys() for test in tests.values()
     )
 
 
 def _giskard(document: Json) -> Iterator[_Check]:
-    for name, each in as_mapping(document).items():
-        passed = text(each, "result") == "Passed"
-        value = number(as_mapping(each).get("metric_value"))
+    for name, result in as_mapping(document).items():
+        passed = text(result, "result") == "Passed"
+        value = number(as_mapping(result).get("metric_value"))
         yield _Check(name, "passed" if passed else "failed", value)
 
 
@@ -51,29 +52,29 @@ def _is_deepchecks(document: Json) -> bool:
 
 
 def _deepchecks(document: Json) -> Iterator[_Check]:
-    """A check without a condition decides nothing."""
-    for each in objects(as_mapping(document).get("results")):
-        if each.get("type") == "CheckFailure":
-            yield _Check(text(each, "header"), "errors", message=text(each, "exception"))
-        for condition in objects(each.get("conditions_results")):
+    """Yield one result per condition. A check without conditions has no verdict."""
+    for result in objects(as_mapping(document).get("results")):
+        if result.get("type") == "CheckFailure":
+            yield _Check(text(result, "header"), "errors", message=text(result, "exception"))
+        for condition in objects(result.get("conditions_results")):
             verdict = _OF_DEEPCHECKS.get(text(condition, "Status"), "errors")
-            name = f"{text(each, 'header')}: {text(condition, 'Condition')}"
+            name = f"{text(result, 'header')}: {text(condition, 'Condition')}"
             yield _Check(name, verdict, message=text(condition, "More Info"))
 
 
 def _is_promptfoo(document: Json) -> bool:
-    members = as_mapping(document)
-    return "evalId" in members and "prompts" in as_mapping(members.get("results"))
+    report = as_mapping(document)
+    return "evalId" in report and "prompts" in as_mapping(report.get("results"))
 
 
 def _promptfoo(document: Json) -> Iterator[_Check]:
-    """Only counts: its results quote what models were asked and answered."""
+    """Yield results from the counts only, because the details quote prompts and responses."""
     for prompt in objects(as_mapping(as_mapping(document).get("results")).get("prompts")):
         metrics = as_mapping(prompt.get("metrics"))
         name = f"{text(prompt, 'provider')} {text(prompt, 'label')}".strip()
-        for theirs, ours in (("Pass", "passed"), ("Fail", "failed"), ("Error", "errors")):
-            for _ in range(min(100_000, int(number(metrics.get(f"test{theirs}Count")) or 0))):
-                yield _Check(name, ours)
+        for label, verdict in (("Pass", "passed"), ("Fail", "failed"), ("Error", "errors")):
+            for _ in range(min(100_000, int(number(metrics.get(f"test{label}Count")) or 0))):
+                yield _Check(name, verdict)
 
 
 _TOOLS: Final[
@@ -86,45 +87,43 @@ _TOOLS: Final[
 
 
 class ModelTests(Kind):
-    """Facts: passed, failed, warned, errors, values, failures (name, message)."""
+    """The `model_tests` evidence kind: pass/fail checks of a model."""
 
     kind = "model_tests"
     version = "1"
-    title = "Tests of a model"
-    report = "report about tests of the model"
+    title = "Model tests"
+    report = "model test report"
     hint = "Model tests: Giskard, deepchecks or promptfoo"
     facts = {
-        "passed": "checks that held",
-        "failed": "checks that did not",
-        "warned": "warnings",
-        "errors": "checks that could not run",
-        "values": "numbers by the name of the check",
-        "failures": "the first 50",
+        "passed": "number of passed checks",
+        "failed": "number of failed checks",
+        "warned": "number of warnings",
+        "errors": "number of checks that could not run",
+        "values": "measured values by check name",
+        "failures": "the first 50 failures",
     }
-    presets = (Preset("model-tests", "All tests of the model hold", "evidence.failed == 0"),)
+    presets = (Preset("model-tests", "All model tests passed", "evidence.failed == 0"),)
     first_facts = _COUNTS
     facts_for_rules = ("values",)
     lists_failures = True
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether one of the tools writes so."""
-        return any(recognises(look.document) for _, recognises, _ in _TOOLS)
+        return any(recognizes(look.document) for _, recognizes, _ in _TOOLS)
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return the checks; raise EvidenceRejected for any other report."""
         document = read_json_of_a_tool(stream, limit=min(limit, LARGEST))
-        found = [(tool, read) for tool, recognises, read in _TOOLS if recognises(document)]
-        if not found:
-            raise EvidenceRejected(f"The report is of no tool that is known. {self.hint}.")
-        tool, read = found[0]
+        readers = [(tool, read) for tool, recognizes, read in _TOOLS if recognizes(document)]
+        if not readers:
+            raise EvidenceRejected(f"The report format is not supported. {self.hint}.")
+        tool, read = readers[0]
         checks = list(read(document))
         facts = _facts(checks)
-        outcome, said = _judged(facts)
-        # Data of people and harmful texts stand in what these two write.
+        outcome, summary = _judged(facts)
+        # deepchecks and promptfoo reports can contain personal data or harmful text.
         return Parsed(
             outcome,
             facts,
-            f"{tool}: {said}",
+            f"{tool}: {summary}",
             tool,
             holds_secrets=tool != "Giskard",
             tools=(tool,),
@@ -132,40 +131,41 @@ class ModelTests(Kind):
         )
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
-        """Return the sum."""
         facts = summed(reports, _COUNTS)
-        failures = [each for one in reports for each in as_list(one.facts["failures"])]
+        failures = [failure for report in reports for failure in as_list(report.facts["failures"])]
         facts["failures"] = failures[:_FAILURES]
         values: Mapping[str, Json] = {
             name: value
-            for one in reports
-            for name, value in as_mapping(one.facts["values"]).items()
+            for report in reports
+            for name, value in as_mapping(report.facts["values"]).items()
         }
         facts["values"] = dict(list(values.items())[:_VALUES])
         return [Parsed(worst(reports), facts, summaries(reports), name_of_all(reports))]
 
 
 def _facts(checks: Sequence[_Check]) -> dict[str, Json]:
-    counts = Counter(each.verdict for each in checks)
-    bad = dict.fromkeys(each for each in checks if each.verdict in {"failed", "errors"})
+    counts = Counter(check.verdict for check in checks)
+    failures = dict.fromkeys(check for check in checks if check.verdict in {"failed", "errors"})
     return {
         **{name: counts[name] for name in _COUNTS},
         "values": {
-            clip(each.name, 200): each.value for each in checks[:_VALUES] if each.value is not None
+            clip(check.name, 200): check.value
+            for check in checks[:_VALUES]
+            if check.value is not None
         },
         "failures": [
-            {"name": clip(each.name, 200), "message": clip(each.message, 500)}
-            for each in list(bad)[:_FAILURES]
+            {"name": clip(result.name, 200), "message": clip(result.message, 500)}
+            for result in list(failures)[:_FAILURES]
         ],
     }
 
 
 def _judged(facts: Facts) -> tuple[EvidenceOutcome, str]:
-    said = ", ".join(f"{facts[name]} {name}" for name in _COUNTS if facts[name])
+    summary = ", ".join(f"{facts[name]} {name}" for name in _COUNTS if facts[name])
     if facts["errors"]:
-        return EvidenceOutcome.ERROR, f"{said}."
+        return EvidenceOutcome.ERROR, f"{summary}."
     if facts["failed"]:
-        return EvidenceOutcome.FAIL, f"{said}."
+        return EvidenceOutcome.FAIL, f"{summary}."
     if facts["passed"] or facts["warned"]:
-        return EvidenceOutcome.PASS, f"{said}."
-    return EvidenceOutcome.INCONCLUSIVE, "nothing was decided."
+        return EvidenceOutcome.PASS, f"{summary}."
+    return EvidenceOutcome.INCONCLUSIVE, "no check produced a result."

@@ -1,7 +1,7 @@
-"""What names the state of a data set, and what that is worth.
+"""Digest algorithms for datasets and how reliably each identifies the content.
 
-``strength`` answers whether the digest identifies the content; ``is_cryptographic`` whether somebody could
-make other content with the same digest on purpose. An MD5 notices every accident and no forgery.
+``strength`` is whether the digest identifies the content. ``is_cryptographic`` is whether it also
+resists deliberate collisions: MD5, for example, detects accidental changes but not forgery.
 """
 
 import re
@@ -13,18 +13,18 @@ STRONG: Final = "strong"
 WEAK: Final = "weak"
 NONE: Final = "none"
 STRENGTHS: Final = (NONE, WEAK, STRONG)
-"""From nothing to the content itself."""
+"""Ordered from weakest to strongest."""
 
 _HEXADECIMAL: Final = re.compile(r"[0-9a-fA-F]+")
 
 
 @dataclass(frozen=True, slots=True)
 class Algorithm:
-    """One way to name a state.
+    """A way of identifying a dataset version.
 
     Attributes:
-        words: what people call it.
-        proves: what the same digest means, for a table's cell.
+        label: the display name.
+        guarantee: what a matching digest proves, as a short phrase.
     """
 
     words: str
@@ -36,48 +36,48 @@ class Algorithm:
 ALGORITHMS: Final[Mapping[str, Algorithm]] = {
     "sha256": Algorithm("SHA-256", STRONG, "identifies the content", is_cryptographic=True),
     "sha512": Algorithm("SHA-512", STRONG, "identifies the content", is_cryptographic=True),
-    "md5": Algorithm("MD5", STRONG, "shows every accident, but no forgery: it is an MD5"),
+    "md5": Algorithm("MD5", STRONG, "detects accidental changes, but not forgery (MD5)"),
     "md5-dos2unix": Algorithm(
-        "MD5 of DVC before 3.0", WEAK, "weak: line ends are made alike before the MD5"
+        "MD5 (DVC before 3.0)", WEAK, "weak: line endings are normalized before hashing"
     ),
-    "git": Algorithm("Git commit", STRONG, "a commit of the repository that holds it"),
+    "git": Algorithm("Git commit", STRONG, "identifies a commit in the dataset's repository"),
     "delta": Algorithm(
         "Delta version", STRONG, "pins the content until VACUUM removes that version"
     ),
     "version-id": Algorithm(
-        "version in the store", STRONG, "pins the content while the store keeps that version"
+        "object version ID", STRONG, "pins the content while the object store retains that version"
     ),
-    "etag": Algorithm("ETag", WEAK, "weak: the store's word, not always over the content"),
-    "checksum": Algorithm("checksum of HDFS", WEAK, "weak: a checksum against accidents"),
-    "mlflow": Algorithm("MLflow's own digest", WEAK, "weak: over the first rows only"),
+    "etag": Algorithm("ETag", WEAK, "weak: set by the object store and not always a content hash"),
+    "checksum": Algorithm("HDFS checksum", WEAK, "weak: detects only accidental changes"),
+    "mlflow": Algorithm("MLflow digest", WEAK, "weak: covers only the first rows"),
     "": Algorithm("no digest", NONE, "no digest"),
 }
 
 
 def digest_in(algorithm: str, value: str) -> str:
-    """Return ``algorithm:value``; empty without a value."""
+    """Return ``algorithm:value``, or an empty string if there is no value."""
     return f"{algorithm}:{value}" if value else ""
 
 
 def algorithm_of(digest: str, *, strength: str = "") -> str:
-    """Return how a digest was made, a key of ``ALGORITHMS``.
+    """Return the key in ``ALGORITHMS`` for a digest.
 
     Args:
-        strength: what the registry said of it, for a digest that tells nothing by itself.
+        strength: the strength reported by the model registry, used if the format is not recognized.
     """
     if not digest:
         return ""
     name, separator, value = digest.partition(":")
     if separator and name in ALGORITHMS:
         return name
-    bare = (value or name).removesuffix(".dir")
-    if _HEXADECIMAL.fullmatch(bare):
-        known = {64: "sha256", 32: "md5", 128: "sha512"}.get(len(bare))
-        if known:
-            return known
+    hex_digits = (value or name).removesuffix(".dir")
+    if _HEXADECIMAL.fullmatch(hex_digits):
+        algorithm = {64: "sha256", 32: "md5", 128: "sha512"}.get(len(hex_digits))
+        if algorithm:
+            return algorithm
     return "version-id" if strength == STRONG else "mlflow"
 
 
 def weakest(strengths: Iterable[str]) -> str:
-    """Return the weakest; ``none`` for nothing."""
+    """Return the lowest strength, or ``none`` if there are no values."""
     return min(strengths, key=STRENGTHS.index, default=NONE)

@@ -1,7 +1,7 @@
-"""Plans of Terraform and OpenTofu: what they would make and destroy (`hashicorp/terraform-json` plan.go).
+"""Parser for Terraform and OpenTofu plans (`hashicorp/terraform-json` plan.go).
 
-A plan holds every password in the clear; `sensitive` only marks them. So nothing but addresses and numbers is
-read, and the file is not kept.
+A plan contains secrets in plain text; `sensitive` only flags them. Only resource addresses and
+counts are read, and the file is not stored.
 """
 
 import re
@@ -43,91 +43,96 @@ _WORDS: Final = {
     "forget": "to forget",
     "actions": "to invoke",
 }
-#: Keys of `for_each` may be secrets themselves.
+# Long `for_each` keys can be secrets.
 _LONG_KEY: Final = re.compile(r'\["[^"]{41,}"\]')
 
 
 class Plan(Kind):
-    """Facts: create, update, delete, replace, forget, import, destroys, by_type, destroyed and more."""
+    """The `plan` evidence kind: the resources that a plan would create, change or destroy."""
 
     kind = "plan"
     version = "2"
     title = "Infrastructure plan"
-    report = "plan of the infrastructure"
+    report = "infrastructure plan"
     hint = "Plan: Terraform or OpenTofu (show -json)"
     facts = {
-        "create": "resources to create",
-        "update": "to change",
-        "delete": "to destroy",
-        "replace": "to destroy and make anew",
-        "forget": "that nobody will manage",
-        "import": "to take over",
-        "destroys": "delete and replace together",
-        "by_type": "the same for each type",
-        "destroyed": "the first 100 addresses",
-        "drift": "changed outside",
-        "checks_failed": "failed checks",
-        "actions": "actions to run beside",
-        "changes": "whether anything would happen",
+        "create": "number of resources to create",
+        "update": "number of resources to update",
+        "delete": "number of resources to destroy",
+        "replace": "number of resources to destroy and recreate",
+        "forget": "number of resources to remove from the state",
+        "import": "number of resources to import",
+        "destroys": "sum of delete and replace",
+        "by_type": "the same counts by resource type",
+        "destroyed": "addresses of the first 100 resources to destroy or replace",
+        "drift": "number of resources changed outside Terraform",
+        "checks_failed": "number of failed checks",
+        "actions": "number of actions to invoke",
+        "changes": "whether the plan changes anything",
     }
     presets = (
         Preset(
             "nothing-destroyed",
-            "Nothing is destroyed in production",
+            "No resources are destroyed in production",
             'environment.tier != "production" || evidence.destroys == 0',
         ),
     )
     added_later = {"actions": 0}
     first_facts = ("destroys", *_ACTIONS)
     facts_for_rules = ("by_type",)
-    columns = ("Resource", "What happens")
+    columns = ("Resource", "Change")
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether it says its format and what would change."""
-        members = look.members
-        return "format_version" in members and (
-            "resource_changes" in members or "planned_values" in members
+        fields = look.members
+        return "format_version" in fields and (
+            "resource_changes" in fields or "planned_values" in fields
         )
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return what the plan would do; raise EvidenceRejected for any other report."""
         plan = as_mapping(read_json_of_a_tool(stream, limit=min(limit, LARGEST)))
         version = text(plan, "format_version")
         if not version or not ("resource_changes" in plan or "planned_values" in plan):
             raise EvidenceRejected(
-                "The report is no plan. Terraform writes one with: terraform show -json PLAN."
+                "The file is not a Terraform plan. Generate one with terraform show -json PLAN."
             )
         if version.partition(".")[0] not in {"0", "1"}:
-            raise EvidenceRejected(f"This plan has format {clip(version, 20)}; 0 and 1 are known.")
+            raise EvidenceRejected(
+                f"Plan format version {clip(version, 20)} is not supported. Supported major "
+                "versions are 0 and 1."
+            )
         changes = list(objects(plan.get("resource_changes")))
         if len(changes) > MOST_CHANGES:
             raise EvidenceRejected(f"The plan has more than {MOST_CHANGES:,} changes.")
         facts = _facts(plan, changes)
-        outcome, said = _judged(plan, facts)
+        outcome, summary = _judged(plan, facts)
         addresses = {text(change, "address") for change in changes if change.get("mode") != "data"}
-        return Parsed(outcome, facts, said, holds_secrets=True, subjects=addresses)
+        return Parsed(outcome, facts, summary, holds_secrets=True, subjects=addresses)
 
     def rows(self, facts: Facts) -> Sequence[Row]:
-        """Return what would be destroyed."""
-        return [Row(str(each), "destroyed or replaced") for each in as_list(facts["destroyed"])]
+        """Return the resources that would be destroyed or replaced."""
+        return [
+            Row(str(address), "destroyed or replaced") for address in as_list(facts["destroyed"])
+        ]
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
-        """Return the sum, as for the plans of several folders."""
+        """Add up the plans, for example those of several root modules."""
         facts = summed(reports, (*_COUNTS, "drift", "checks_failed", "actions"))
         by_type: dict[str, dict[str, Json]] = {}
         for name in dict.fromkeys(
-            key for one in reports for key in as_mapping(one.facts["by_type"])
+            key for report in reports for key in as_mapping(report.facts["by_type"])
         ):
-            of_type = [
-                Parsed(one.outcome, as_mapping(as_mapping(one.facts["by_type"]).get(name)), "")
-                for one in reports
+            type_reports = [
+                Parsed(
+                    report.outcome, as_mapping(as_mapping(report.facts["by_type"]).get(name)), ""
+                )
+                for report in reports
             ]
-            by_type[name] = summed(of_type, _ACTIONS)
+            by_type[name] = summed(type_reports, _ACTIONS)
         facts["by_type"] = by_type
-        facts["destroyed"] = [each for one in reports for each in as_list(one.facts["destroyed"])][
-            :_LISTED
-        ]
-        facts["changes"] = any(one.facts["changes"] for one in reports)
+        facts["destroyed"] = [
+            address for report in reports for address in as_list(report.facts["destroyed"])
+        ][:_LISTED]
+        facts["changes"] = any(report.facts["changes"] for report in reports)
         return [Parsed(worst(reports), facts, summaries(reports), name_of_all(reports))]
 
 
@@ -136,42 +141,42 @@ def _facts(plan: Facts, changes: Sequence[Facts]) -> dict[str, Json]:
     by_type: dict[str, Counter[str]] = defaultdict(Counter)
     destroyed: list[str] = []
     seen: set[tuple[str, str]] = set()
-    for each in changes:
-        # A deposed object has the address of the one that took its place.
-        key = text(each, "address"), text(each, "deposed")
-        if text(each, "mode") == "data" or key in seen:
+    for entry in changes:
+        # A deposed object has the same address as its replacement.
+        key = text(entry, "address"), text(entry, "deposed")
+        if text(entry, "mode") == "data" or key in seen:
             continue
         seen.add(key)
-        change = as_mapping(each.get("change"))
+        change = as_mapping(entry.get("change"))
         counts["import"] += "importing" in change
         for action in _what_happens(texts(change.get("actions"))):
             counts[action] += 1
-            by_type[text(each, "type")][action] += 1
+            by_type[text(entry, "type")][action] += 1
             if action in {"delete", "replace"}:
                 destroyed.append(_LONG_KEY.sub('["…"]', key[0]))
     actions = len(as_list(plan.get("action_invocations")))  # since Terraform 1.14
-    listed = sorted(by_type, key=lambda name: -by_type[name].total())[:_TYPES]
-    checks = [text(each, "status") for each in objects(plan.get("checks"))]
+    top_types = sorted(by_type, key=lambda name: -by_type[name].total())[:_TYPES]
+    checks = [text(entry, "status") for entry in objects(plan.get("checks"))]
     return {
         **{name: counts[name] for name in (*_ACTIONS, "import")},
         "destroys": counts["delete"] + counts["replace"],
         "by_type": {
-            name: {action: by_type[name][action] for action in _ACTIONS} for name in listed
+            name: {action: by_type[name][action] for action in _ACTIONS} for name in top_types
         },
-        "destroyed": [clip(each, 300) for each in destroyed[:_LISTED]],
+        "destroyed": [clip(entry, 300) for entry in destroyed[:_LISTED]],
         "drift": len(as_list(plan.get("resource_drift"))),
-        "checks_failed": sum(each in {"fail", "error"} for each in checks),
+        "checks_failed": sum(check in {"fail", "error"} for check in checks),
         "actions": actions,
         "changes": counts.total() + actions > 0,
     }
 
 
 def _what_happens(actions: tuple[str, ...]) -> tuple[str, ...]:
-    """Return what an entry means; whatever is new and deletes something is a replacement."""
+    """Return the actions to count. An unknown combination that includes `delete` is a replacement."""
     if set(actions) <= {"no-op", "read"}:
         return ()
     if "forget" in actions:
-        return tuple(each for each in actions if each in {"forget", "create"})
+        return tuple(action for action in actions if action in {"forget", "create"})
     if len(actions) == 1 and actions[0] in _ACTIONS:
         return actions
     return ("replace",) if "delete" in actions else ("update",)
@@ -179,8 +184,11 @@ def _what_happens(actions: tuple[str, ...]) -> tuple[str, ...]:
 
 def _judged(plan: Facts, facts: Facts) -> tuple[EvidenceOutcome, str]:
     if plan.get("errored") is True:
-        return EvidenceOutcome.ERROR, "Planning ended in an error, so the plan is not whole."
+        return EvidenceOutcome.ERROR, "Planning failed with an error, so the plan is incomplete."
     if plan.get("complete") is False:
-        return EvidenceOutcome.INCONCLUSIVE, "The plan is for a part only, and others would follow."
-    said = [f"{facts[name]} {words}" for name, words in _WORDS.items() if facts[name]]
-    return EvidenceOutcome.PASS, f"{', '.join(said)}." if said else "Nothing would change."
+        return (
+            EvidenceOutcome.INCONCLUSIVE,
+            "The plan is partial. Further plans are needed to apply all changes.",
+        )
+    parts = [f"{facts[name]} {label}" for name, label in _WORDS.items() if facts[name]]
+    return EvidenceOutcome.PASS, f"{', '.join(parts)}." if parts else "No changes."

@@ -1,4 +1,4 @@
-"""What a parser of evidence is at least: bytes in, facts and an outcome out."""
+"""The minimal interface of an evidence parser."""
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
@@ -12,19 +12,21 @@ Facts: TypeAlias = Mapping[str, Json]
 
 @dataclass(frozen=True, slots=True)
 class Parsed:
-    """What a report says.
+    """The result of parsing a report.
 
     Attributes:
-        outcome: what the report says by itself; gates decide what it means.
-        facts: what gate expressions read as `evidence`; JSON, finite numbers, no NUL.
-        summary: one sentence for people.
-        name: what the report calls its suite, its tool or its job; empty if it does not.
-        about: digests (`sha256:…`) by which the report names the image it is about, if it does.
-        holds_secrets: whether such files mostly hold passwords or tokens, so that the bytes are not kept.
-        also: kinds as which the same file can be read too, since it holds more than this one reads.
-        ran: what was run and how it ended, in the kind's own form, where facts have only its numbers.
-        tools: the programs that wrote it (for VEX, the authors); empty where the format does not say.
-        subjects: what was checked, such as a folder or resource addresses; empty if the format omits it.
+        outcome: the report's own result. Gates decide what it means for a release.
+        facts: the data that gate expressions read as `evidence`: JSON with finite numbers and no
+            NUL.
+        summary: one sentence for display.
+        name: the suite, tool or job name in the report; empty if it has none.
+        about: digests (`sha256:…`) of the image that the report describes, if it names one.
+        holds_secrets: whether such files often contain secrets, in which case the file is not
+            stored.
+        also: other kinds that can read additional data from the same file.
+        ran: per-item results in a kind-specific encoding, for kinds whose facts have only totals.
+        tools: the programs that wrote the report (for VEX, the authors); empty if unknown.
+        subjects: the items checked, such as a directory or resource addresses; empty if unknown.
             A report replaces another only if tools and subjects match.
     """
 
@@ -41,9 +43,9 @@ class Parsed:
 
 
 class Parser(Protocol):
-    """One kind of evidence. `version` changes whenever the same bytes would give other facts.
+    """Parser for one evidence kind. Change `version` whenever the same file would yield different facts.
 
-    What else there is to say of a kind, `releases.parsers.kind.Kind` has; a parser need not be one.
+    A parser can subclass `releases.parsers.kind.Kind` for more features, but does not have to.
     """
 
     @property
@@ -53,5 +55,5 @@ class Parser(Protocol):
     def version(self) -> str: ...
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Read at most `limit` bytes; raise EvidenceRejected for what is no report of this kind."""
+        """Parse at most `limit` bytes. Raise EvidenceRejected if they are not a report of this kind."""
         ...

@@ -1,4 +1,4 @@
-"""Gates that are picked by clicking, each with the expression that it becomes."""
+"""Gate presets: predefined gates that users select in the policy editor."""
 
 import json
 import re
@@ -9,20 +9,21 @@ from typing import Final, TypeAlias
 from common.canonical import Json
 
 Asked: TypeAlias = int | str | tuple[str, ...]
-"""What somebody fills in: a number, a text, or names with commas between them."""
+"""A preset parameter: a number, a string or a list of names (entered comma-separated)."""
 _PLACE: Final = re.compile(r"\{([a-z_]+)\}")
 
 
 @dataclass(frozen=True, slots=True)
 class Preset:
-    """One gate.
+    """A template for a gate.
 
     Attributes:
-        name: what the gate is called in the policy.
-        title: what it wants, as a sentence with places such as `{percent}`.
-        expression: the rule, with the same places; empty where `more` has another question.
-        asks: place → what stands there unless somebody writes something else.
-        more: further members of the gate.
+        name: the gate's name in the policy.
+        title: the requirement as a sentence, with placeholders such as `{percent}`.
+        expression: the gate expression, with the same placeholders; empty if `more` defines the
+            check.
+        asks: the default value of each placeholder.
+        more: additional fields of the gate.
     """
 
     name: str
@@ -31,40 +32,44 @@ class Preset:
     asks: Mapping[str, Asked] = field(default_factory=dict)
     more: Mapping[str, Json] = field(default_factory=dict)
 
-    def gate(self, kind: str, written: Mapping[str, str]) -> dict[str, Json]:
-        """Return the gate for a policy.
+    def gate(self, kind: str, user_input: Mapping[str, str]) -> dict[str, Json]:
+        """Build the gate definition for a policy from the user's input.
 
         Raises:
-            ValueError: a number is none; the message is a sentence.
+            ValueError: a numeric parameter is not an integer. The message is shown to the user.
         """
-        values = {name: _value(name, written.get(name), asked) for name, asked in self.asks.items()}
+        values = {
+            name: _value(name, user_input.get(name), default) for name, default in self.asks.items()
+        }
         gate: dict[str, Json] = {"name": self.name, "title": self.in_words(values)}
         if "licenses" not in self.more:
             gate["evidence"] = kind
         if self.expression:
             gate["expression"] = _PLACE.sub(
-                lambda found: json.dumps(values[found[1]]), self.expression
+                lambda match: json.dumps(values[match[1]]), self.expression
             )
         return {**gate, **{name: _filled(value, values) for name, value in self.more.items()}}
 
     def in_words(self, values: Mapping[str, Asked] | None = None) -> str:
-        """Return the title with what was filled in."""
-        said = values or self.asks
-        return _PLACE.sub(lambda found: _written(said[found[1]]), self.title)[:100]
+        """Return the title with its placeholders filled in."""
+        parameters = values or self.asks
+        return _PLACE.sub(lambda match: _written(parameters[match[1]]), self.title)[:100]
 
 
-def _value(name: str, written: str | None, asked: Asked) -> Asked:
-    written = (written or "").strip()
-    if not written:
-        return asked
-    if isinstance(asked, tuple):
-        return tuple(filter(None, (each.strip() for each in written.split(","))))
-    if isinstance(asked, str):
-        return written
+def _value(name: str, user_input: str | None, default: Asked) -> Asked:
+    user_input = (user_input or "").strip()
+    if not user_input:
+        return default
+    if isinstance(default, tuple):
+        return tuple(filter(None, (item.strip() for item in user_input.split(","))))
+    if isinstance(default, str):
+        return user_input
     try:
-        return int(written)
+        return int(user_input)
     except ValueError:
-        raise ValueError(f"{written[:40]} is no whole number for {name}.") from None
+        raise ValueError(
+            f"{user_input[:40]} is not a valid value for {name}. Enter a whole number."
+        ) from None
 
 
 def _written(value: Asked) -> str:
@@ -72,12 +77,12 @@ def _written(value: Asked) -> str:
 
 
 def _filled(value: Json, values: Mapping[str, Asked]) -> Json:
-    """Return a member of the gate, with the places in it filled."""
+    """Replace the placeholders in a gate field, recursively."""
     if isinstance(value, Mapping):
-        return {name: _filled(each, values) for name, each in value.items()}
+        return {name: _filled(item, values) for name, item in value.items()}
     if isinstance(value, list):
-        return [_filled(each, values) for each in value]
-    if isinstance(value, str) and (found := _PLACE.fullmatch(value)):
-        filled = values[found[1]]
-        return list(filled) if isinstance(filled, tuple) else filled
+        return [_filled(item, values) for item in value]
+    if isinstance(value, str) and (match := _PLACE.fullmatch(value)):
+        parameter = values[match[1]]
+        return list(parameter) if isinstance(parameter, tuple) else parameter
     return value

@@ -1,7 +1,7 @@
-"""Where a version comes from: SLSA provenance, and signatures that say nothing else.
+"""Parser for SLSA provenance and plain signatures.
 
-What a certificate says of the pipeline counts before what the pipeline says of itself. Parameters and
-environments are never read: they hold secrets.
+Certificate claims take precedence over the pipeline's own statements. Build parameters and
+environment variables are not stored as facts because they can contain secrets.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -26,37 +26,37 @@ _SIGNED_BY: Final = {
     "repository": "source", "commit": "commit", "ref": "ref", "run": "run", "runner": "runner",
     "visibility": "source_visibility",
 }  # fmt: skip
-"""Claim of a certificate → fact."""
+"""Fact name by certificate claim."""
 
 
 class Provenance(Kind):
-    """Facts: verified, source, commit, ref, run, builder, build_type, predicate_type, subjects and more."""
+    """The `provenance` evidence kind: where and how an artifact was built."""
 
     kind = "provenance"
     version = "1"
     title = "Provenance"
     report = "signed provenance"
-    hint = "Provenance: SLSA, GitHub attestations, signatures of cosign"
+    hint = "Provenance: SLSA, GitHub attestations or cosign signatures"
     facts = {
-        "verified": "whether a trusted signer signed it",
-        "source": "the repository",
-        "commit": "the commit",
-        "ref": "branch or tag",
-        "run": "the run of the pipeline",
+        "verified": "whether it is signed by a trusted signer",
+        "source": "the source repository",
+        "commit": "the source commit",
+        "ref": "the branch or tag",
+        "run": "the pipeline run",
         "runner": "github-hosted or self-hosted",
-        "source_visibility": "public or private",
-        "builder": "who built it",
-        "build_type": "how",
-        "started_at": "when it began",
-        "finished_at": "when it ended",
-        "materials": "how many things went into it",
-        "predicate_type": "what was stated",
-        "subjects": "about how many things",
+        "source_visibility": "repository visibility: public or private",
+        "builder": "the builder ID",
+        "build_type": "the SLSA build type",
+        "started_at": "build start time",
+        "finished_at": "build end time",
+        "materials": "number of build inputs",
+        "predicate_type": "the in-toto predicate type",
+        "subjects": "number of subjects in the statement",
     }
     presets = (
         Preset(
             "built-by-us",
-            "Built by a pipeline that is trusted, from {repository}",
+            "Built from {repository} by a trusted pipeline",
             "evidence.verified && evidence.source == {repository}",
             {"repository": "https://github.com/acme/api"},
         ),
@@ -70,15 +70,17 @@ class Provenance(Kind):
     reads_statements = True
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether it is a statement; signed ones are opened before."""
+        """Match an in-toto statement. Signed envelopes are unwrapped before this is called."""
         return {"_type", "predicateType"} <= look.members.keys()
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return what the statement says; it is not verified yet."""
+        """Parse the statement. It stays inconclusive until its signature is verified."""
         statement = as_mapping(read_json_of_a_tool(stream, limit=min(limit, LARGEST)))
         predicate_type = text(statement, "predicateType")
         if not predicate_type:
-            raise EvidenceRejected("The report is no in-toto statement: it has no predicateType.")
+            raise EvidenceRejected(
+                "The file is not an in-toto statement because it has no predicateType."
+            )
         predicate = as_mapping(statement.get("predicate"))
         read = _of_0_2 if predicate_type.startswith(f"{_SLSA}v0") else _of_1
         facts: dict[str, Json] = {
@@ -93,20 +95,20 @@ class Provenance(Kind):
                 or as_list(as_mapping(predicate.get("buildDefinition")).get("resolvedDependencies"))
             )
         return Parsed(
-            EvidenceOutcome.INCONCLUSIVE, facts, "Nobody who is trusted signed it.", _name(facts)
+            EvidenceOutcome.INCONCLUSIVE, facts, "Not signed by a trusted signer.", _name(facts)
         )
 
     def as_signed(self, parsed: Parsed, claims: Sequence[Mapping[str, str]]) -> Parsed:
-        """Return it as verified, with what the certificate says."""
+        """Mark the provenance as verified and add the certificate's claims to its facts."""
         if not claims:
             return parsed
-        said = {
+        certified_facts = {
             fact: clip(value, _LONGEST)
-            for of_one in claims
+            for signer_claims in claims
             for claim, fact in _SIGNED_BY.items()
-            if (value := of_one.get(claim))
+            if (value := signer_claims.get(claim))
         }
-        facts = {**parsed.facts, **said, "verified": True}
+        facts = {**parsed.facts, **certified_facts, "verified": True}
         source = f" from {facts['source']}" if "source" in facts else ""
         return replace(
             parsed, outcome=EvidenceOutcome.PASS, facts=facts, summary=f"Signed{source}."
@@ -114,7 +116,7 @@ class Provenance(Kind):
 
 
 def _name(facts: Facts) -> str:
-    """Return what tells it from others: a build and a mere signature stand beside each other."""
+    """Name the report after its predicate type, so that a signature does not replace provenance."""
     return str(facts["predicate_type"]).rpartition("/v")[0].rpartition("/")[2]
 
 
@@ -139,7 +141,7 @@ def _of_1(predicate: Facts) -> Iterator[tuple[str, str]]:
     details = as_mapping(predicate.get("runDetails"))
     workflow = as_mapping(as_mapping(definition.get("externalParameters")).get("workflow"))
     sources = objects(definition.get("resolvedDependencies"))
-    source = next((each for each in sources if text(each, "uri").startswith("git+")), {})
+    source = next((source for source in sources if text(source, "uri").startswith("git+")), {})
     yield "builder", text(details, "builder", "id")
     yield "build_type", text(definition, "buildType")
     yield "source", text(workflow, "repository") or _repository(text(source, "uri"))
@@ -151,5 +153,5 @@ def _of_1(predicate: Facts) -> Iterator[tuple[str, str]]:
 
 
 def _repository(uri: str) -> str:
-    """Return `https://github.com/acme/api` of `git+https://github.com/acme/api@refs/heads/main`."""
+    """Convert `git+https://github.com/acme/api@refs/heads/main` to `https://github.com/acme/api`."""
     return uri.removeprefix("git+").partition("@")[0].removesuffix(".git")

@@ -1,7 +1,7 @@
-"""Quality gates of SonarQube: `api/qualitygates/project_status`, and what its webhook sends.
+"""Parser for SonarQube quality gate results, from `api/qualitygates/project_status` or a webhook.
 
-Source: `SonarSource/sonarqube` ProjectStatusAction.java. The answer is about the newest analysis: ask with
-`analysisId`, or the gate may be that of somebody else's commit.
+The API returns the latest analysis by default. Pass `analysisId`, or the result may belong to
+another commit. Source: `SonarSource/sonarqube` ProjectStatusAction.java.
 """
 
 from typing import BinaryIO, Final
@@ -23,40 +23,40 @@ _PASSED: Final = frozenset({"OK", "WARN"})
 
 
 class QualityGate(Kind):
-    """Facts: status, conditions (by metric), failed, ignored_conditions."""
+    """The `quality_gate` evidence kind: a SonarQube quality gate's status and conditions."""
 
     kind = "quality_gate"
     version = "1"
     title = "Quality gate"
-    report = "answer of a quality gate"
+    report = "quality gate result"
     hint = "Quality gate: SonarQube"
     facts = {
         "status": "OK, WARN, ERROR or NONE",
-        "conditions": "by metric: status, value, threshold",
-        "failed": "metrics that were not met",
-        "ignored_conditions": "whether some were not looked at",
+        "conditions": "status, value and threshold by metric",
+        "failed": "metrics whose conditions failed",
+        "ignored_conditions": "whether any conditions were ignored",
     }
-    presets = (Preset("quality-gate", "SonarQube's quality gate holds", 'evidence.status == "OK"'),)
+    presets = (
+        Preset("quality-gate", "The SonarQube quality gate passed", 'evidence.status == "OK"'),
+    )
     first_facts = ("status",)
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether SonarQube answers so."""
         return bool(_gate(look.document))
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return status and conditions; raise EvidenceRejected for any other report."""
         document = read_json_of_a_tool(stream, limit=min(limit, LARGEST))
         gate = _gate(document)
         if not gate:
             raise EvidenceRejected(
-                "The report is no answer of SonarQube's api/qualitygates/project_status."
+                "The file is not a response from SonarQube's api/qualitygates/project_status."
             )
         conditions = {
-            text(each, "metricKey") or text(each, "metric"): _condition(each)
-            for each in list(objects(gate.get("conditions")))[:_MOST]
+            text(condition, "metricKey") or text(condition, "metric"): _condition(condition)
+            for condition in list(objects(gate.get("conditions")))[:_MOST]
         }
         status = clip(text(gate, "status"), 40)
-        failed = [name for name, each in conditions.items() if each["status"] == "ERROR"]
+        failed = [name for name, condition in conditions.items() if condition["status"] == "ERROR"]
         facts: dict[str, Json] = {
             "status": status,
             "conditions": dict(conditions),
@@ -64,20 +64,23 @@ class QualityGate(Kind):
             "ignored_conditions": gate.get("ignoredConditions") is True,
         }
         if status == "NONE" or not status:
-            outcome, said = EvidenceOutcome.INCONCLUSIVE, "The project has no quality gate."
+            outcome, summary = EvidenceOutcome.INCONCLUSIVE, "The project has no quality gate."
         elif status in _PASSED:
-            outcome, said = EvidenceOutcome.PASS, f"{len(conditions)} conditions hold."
+            outcome, summary = EvidenceOutcome.PASS, f"{len(conditions)} conditions passed."
         else:
-            outcome, said = EvidenceOutcome.FAIL, f"Not met: {', '.join(failed) or status}."
+            outcome, summary = (
+                EvidenceOutcome.FAIL,
+                f"Failed conditions: {', '.join(failed) or status}.",
+            )
         name = text(as_mapping(document).get("project"), "name")
         return Parsed(
-            outcome, facts, clip(said, 400), clip(name, 200), subjects=(name,) if name else ()
+            outcome, facts, clip(summary, 400), clip(name, 200), subjects=(name,) if name else ()
         )
 
 
 def _gate(document: Json) -> Facts:
-    members = as_mapping(document)
-    gate = as_mapping(members.get("projectStatus")) or as_mapping(members.get("qualityGate"))
+    fields = as_mapping(document)
+    gate = as_mapping(fields.get("projectStatus")) or as_mapping(fields.get("qualityGate"))
     return gate if "status" in gate else {}
 
 
@@ -88,8 +91,8 @@ def _condition(condition: Facts) -> dict[str, Json]:
         "threshold": ("errorThreshold",),
         "comparator": ("comparator", "operator"),
     }
-    found = {
-        ours: next((text(condition, name) for name in theirs if name in condition), "")
-        for ours, theirs in names.items()
+    values = {
+        fact: next((text(condition, name) for name in aliases if name in condition), "")
+        for fact, aliases in names.items()
     }
-    return {name: clip(value, 100) for name, value in found.items() if value or name == "status"}
+    return {name: clip(value, 100) for name, value in values.items() if value or name == "status"}

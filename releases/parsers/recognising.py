@@ -1,4 +1,4 @@
-"""Find out of which kind a report is, where nobody said it."""
+"""Detects the kind of a report that was uploaded without one."""
 
 from collections.abc import Sequence
 from typing import BinaryIO, Final
@@ -11,63 +11,85 @@ from releases.parsers.look import Look, look_at
 from releases.parsers.port import Facts
 from releases.parsers.values import objects
 
-#: Reports of tools that people bring, and what those tools can write that is read here. XML is told by its
-#: outermost element, JSON by members that the report or the first of its entries has.
+# Common unsupported formats and the supported alternative for each. XML is matched by its root
+# element, and JSON by the fields of the document or of its first entry.
 _INSTEAD: Final[tuple[tuple[str | frozenset[str], str, str], ...]] = (
-    ("checkstyle", "a report of Checkstyle", "its SARIF output"),
-    ("pmd", "a report of PMD", "its SARIF output"),
-    ("BugCollection", "a report of SpotBugs", "its SARIF output"),
+    ("checkstyle", "a Checkstyle report", "the tool's SARIF output"),
+    ("pmd", "a PMD report", "the tool's SARIF output"),
+    ("BugCollection", "a SpotBugs report", "the tool's SARIF output"),
     (
         frozenset({"filePath", "messages"}),
-        "a report of ESLint",
-        "@microsoft/eslint-formatter-sarif",
+        "an ESLint report",
+        "the output of @microsoft/eslint-formatter-sarif",
     ),
-    (frozenset({"results", "errors", "paths"}), "a report of Semgrep", "semgrep --sarif"),
-    (frozenset({"results", "errors", "metrics"}), "a report of Bandit", "bandit -f sarif"),
-    (frozenset({"RuleID", "Secret"}), "a report of Gitleaks", "gitleaks --report-format sarif"),
-    (frozenset({"Issues", "Report"}), "a report of golangci-lint", "its SARIF output"),
+    (
+        frozenset({"results", "errors", "paths"}),
+        "a Semgrep report",
+        "the output of semgrep --sarif",
+    ),
+    (
+        frozenset({"results", "errors", "metrics"}),
+        "a Bandit report",
+        "the output of bandit -f sarif",
+    ),
+    (
+        frozenset({"RuleID", "Secret"}),
+        "a Gitleaks report",
+        "the output of gitleaks --report-format sarif",
+    ),
+    (frozenset({"Issues", "Report"}), "a golangci-lint report", "the tool's SARIF output"),
     (
         frozenset({"buildDefinition"}),
-        "provenance without its statement",
-        "the builder (.intoto.jsonl)",
+        "provenance without its in-toto statement",
+        "the builder's .intoto.jsonl file",
     ),
     (
         frozenset({"builder", "buildType"}),
-        "provenance without its statement",
-        "the builder (.intoto.jsonl)",
+        "provenance without its in-toto statement",
+        "the builder's .intoto.jsonl file",
     ),
 )
 
 
 def recognised(stream: BinaryIO, *, limit: int, also: Sequence[Kind] = ()) -> Kind:
-    """Return the one kind whose reports look like this.
+    """Return the only kind that matches the report.
 
     Args:
-        also: kinds beside those of the settings.
+        also: kinds to consider in addition to those defined in code.
 
     Raises:
-        EvidenceRejected: it looks like none, or like several.
+        EvidenceRejected: no kind or more than one kind matches.
     """
-    look = look_at(stream, limit=limit)
-    found = [kind for kind in (*kinds_to_send(), *also) if kind.looks_like(look)]
-    if len(found) == 1:
-        return found[0]
-    if found:
-        names = " or ".join(each.kind for each in found)
-        raise EvidenceRejected.of("kind", f"This may be evidence of kind {names}: say which.")
-    raise EvidenceRejected.of("kind", _unknown(look))
+    preview = look_at(stream, limit=limit)
+    matches = [kind for kind in (*kinds_to_send(), *also) if kind.looks_like(preview)]
+    if len(matches) == 1:
+        return matches[0]
+    if matches:
+        names = " or ".join(kind.kind for kind in matches)
+        raise EvidenceRejected.of(
+            "kind", f"This report could be of kind {names}. Specify the kind."
+        )
+    raise EvidenceRejected.of("kind", _unknown(preview))
 
 
-def _unknown(look: Look) -> str:
-    for marks, what, instead in _INSTEAD:
-        if look.root == marks if isinstance(marks, str) else marks <= _entry(look).keys():
-            return f"This is {what}, which is not read here. Send what {instead} writes."
-    if look.members and all(isinstance(each, int | float) for each in look.members.values()):
-        return "This may be evidence of kind metrics, your own numbers: name that kind."
-    seen = f"XML that begins with {clip(look.root, 60)}," if look.root else "a report"
-    return f"This is {seen} of a kind that is not recognised. Say which it is, such as junit or coverage."
+def _unknown(preview: Look) -> str:
+    for signature, format_name, alternative in _INSTEAD:
+        if (
+            preview.root == signature
+            if isinstance(signature, str)
+            else signature <= _entry(preview).keys()
+        ):
+            return f"This is {format_name}, which is not supported. Upload {alternative} instead."
+    if preview.members and all(
+        isinstance(value, int | float) for value in preview.members.values()
+    ):
+        return "This looks like a metrics report. If it is, specify the kind metrics."
+    description = (
+        f"XML report (root element {clip(preview.root, 60)})" if preview.root else "report"
+    )
+    return f"Cannot detect the kind of this {description}. Specify the kind, such as junit or coverage."
 
 
-def _entry(look: Look) -> Facts:
-    """Return the members of the report, or of the first entry where it is a list."""
-    return look.members or next(objects(look.document), {})
+def _entry(preview: Look) -> Facts:
+    """Return the fields of the document, or of its first entry if it is a list."""
+    return preview.members or next(objects(preview.document), {})

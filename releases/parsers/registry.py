@@ -1,4 +1,4 @@
-"""Finds the parser of a kind of evidence by its dotted path, loaded when it is first needed."""
+"""Loads evidence parsers lazily by their dotted paths."""
 
 from collections.abc import Mapping
 from importlib import import_module
@@ -11,14 +11,11 @@ _FORMATS_OF_COVERAGE: Final = frozenset({"cobertura", "jacoco", "lcov", "clover"
 
 
 class BrokenRegistry(RuntimeError):
-    """The settings name a parser that cannot be loaded, or that is of another kind."""
+    """A configured parser cannot be loaded or handles a different kind."""
 
 
 class ParserRegistry:
-    """The parsers that `paths` (kind → `package.module.ClassName`) names.
-
-    A kind that is not in the mapping is refused.
-    """
+    """The parsers listed in `paths`, which maps each kind to a `package.module.ClassName`."""
 
     def __init__(self, paths: Mapping[str, str]) -> None:
         self._paths = dict(paths)
@@ -29,22 +26,23 @@ class ParserRegistry:
         return tuple(sorted(self._paths))
 
     def get(self, kind: str) -> Parser:
-        """Return the parser of `kind`.
+        """Return the parser for `kind`.
 
-        Raises EvidenceRejected when there is none, BrokenRegistry when it cannot be loaded.
+        Raises EvidenceRejected if the kind is unknown, and ParserLoadError if its parser cannot be
+        loaded.
         """
         if kind not in self._paths:
-            hint = " It is a format of kind coverage." if kind in _FORMATS_OF_COVERAGE else ""
-            known = ", ".join(self.kinds)
+            hint = " Upload this format as kind coverage." if kind in _FORMATS_OF_COVERAGE else ""
+            kind_list = ", ".join(self.kinds)
             raise EvidenceRejected.of(
-                "kind", f"There is no evidence of kind {kind!r:.80}. Known kinds: {known}.{hint}"
+                "kind", f"Unknown evidence kind {kind!r:.80}. Known kinds: {kind_list}.{hint}"
             )
         if kind not in self._loaded:
             self._loaded[kind] = _load(kind, self._paths[kind])
         return self._loaded[kind]
 
     def load_all(self) -> tuple[Parser, ...]:
-        """Load every parser, so that a wrong path fails when the portal starts."""
+        """Load every parser, so that an invalid path fails at startup."""
         return tuple(self.get(kind) for kind in self.kinds)
 
 
@@ -53,7 +51,7 @@ def _load(kind: str, path: str) -> Parser:
     try:
         parser = cast("Parser", getattr(import_module(module_name), class_name)())
     except (ImportError, AttributeError, ValueError, TypeError) as error:
-        raise BrokenRegistry(f"The parser of {kind}, {path}, cannot be loaded: {error}") from error
+        raise BrokenRegistry(f"Cannot load the parser {path} for kind {kind}: {error}") from error
     if parser.kind != kind:
-        raise BrokenRegistry(f"{path} reads evidence of kind {parser.kind}, not {kind}.")
+        raise BrokenRegistry(f"{path} parses evidence of kind {parser.kind}, not {kind}.")
     return parser

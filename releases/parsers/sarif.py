@@ -1,4 +1,4 @@
-"""SARIF: what a scanner found, counted by severity (`sarif_findings.py`)."""
+"""Parser for SARIF logs. Counts a scanner's findings by severity."""
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping, Sequence
@@ -42,7 +42,7 @@ from releases.parsers.severity import SEVERITIES
 from releases.parsers.strict_json import read_json_of_a_tool
 
 LARGEST: Final = 16 * 1024 * 1024
-#: What no team can read is a scanner gone wrong; GitHub takes a quarter of it per run.
+# More results than this indicate a misconfigured scanner. GitHub's limit is 25,000 per run.
 MOST_RESULTS: Final = 100_000
 _COUNTED: Final = (*SEVERITIES, UNGRADED)
 _LISTED: Final = 500
@@ -50,7 +50,7 @@ _SHOWN: Final = 50
 _NOTIFICATIONS: Final = (
     "toolExecutionNotifications",
     "toolConfigurationNotifications",
-    # SARIF 1.0.0 has them on the run.
+    # SARIF 1.0.0 stores notifications on the run.
     "toolNotifications",
     "configurationNotifications",
 )
@@ -58,19 +58,19 @@ _NOTIFICATIONS: Final = (
 
 @dataclass(frozen=True, slots=True)
 class _Log:
-    """The runs of a log, and which form they have."""
+    """The runs of a SARIF log and the version of their format."""
 
     runs: Sequence[Object]
     is_1_0: bool
 
     def findings(self) -> Mapping[str, Sequence[Graded]]:
-        """Return them by severity."""
-        read = graded_in_1_0 if self.is_1_0 else graded
-        found: dict[str, list[Graded]] = defaultdict(list)
+        """Return the findings grouped by severity."""
+        iter_findings = graded_in_1_0 if self.is_1_0 else graded
+        by_severity: dict[str, list[Graded]] = defaultdict(list)
         for run in self.runs:
-            for each in read(run):
-                found[each[0]].append(each)
-        return found
+            for finding in iter_findings(run):
+                by_severity[finding[0]].append(finding)
+        return by_severity
 
     @property
     def tools(self) -> str:
@@ -86,96 +86,95 @@ class _Log:
 
     @property
     def errors(self) -> int:
-        """Notifications of level `error`: the results are incomplete (2.1.0, 3.20.21 and 3.20.22)."""
-        holders = [
+        """The number of `error` notifications, which mean that results are incomplete (3.20.21, 3.20.22)."""
+        containers = [
             *self.runs,
-            *(one for run in self.runs for one in as_objects(run.get("invocations"))),
+            *(invocation for run in self.runs for invocation in as_objects(run.get("invocations"))),
         ]
         return sum(
             notification.get("level") == "error"
-            for holder in holders
+            for container in containers
             for field in _NOTIFICATIONS
-            for notification in as_objects(holder.get(field))
+            for notification in as_objects(container.get(field))
         )
 
     @property
     def name(self) -> str:
-        """The scanners, and what tells their runs apart, as for GitHub's code scanning."""
+        """The report name: each run's scanner and category, as in GitHub code scanning."""
         return ", ".join(sorted({f"{self._tool(run)}{_category(run)}" for run in self.runs}))
 
     @property
     def gave_up(self) -> bool:
         return any(
-            one.get("executionSuccessful") is False
+            invocation.get("executionSuccessful") is False
             for run in self.runs
-            for one in as_objects(run.get("invocations"))
+            for invocation in as_objects(run.get("invocations"))
         )
 
     @property
     def scanned_nothing(self) -> bool:
-        """A run without results is one in which nothing was looked for (2.1.0, section 3.14.23).
+        """Whether a run has no `results` list, meaning that it scanned nothing (section 3.14.23).
 
-        Snyk says how many packages it looked at, and writes an empty list for none as well.
+        Snyk writes an empty list even then, but reports the number of scanned packages.
         """
         if any(not isinstance(run.get("results"), list) for run in self.runs):
             return True
-        looked_at = [as_object(driver_of(run).get("properties")) for run in self.runs]
-        return all(each.get("artifactsScanned") == 0 for each in looked_at)
+        driver_properties = [as_object(driver_of(run).get("properties")) for run in self.runs]
+        return all(properties.get("artifactsScanned") == 0 for properties in driver_properties)
 
     def _tool(self, run: Object) -> str:
-        holder = as_object(run.get("tool")) if self.is_1_0 else driver_of(run)
-        name = holder.get("name")
+        container = as_object(run.get("tool")) if self.is_1_0 else driver_of(run)
+        name = container.get("name")
         return name if isinstance(name, str) and name else "an unnamed scanner"
 
 
 class SarifParser(Kind):
-    """Facts: critical, high, medium, low, ungraded, total, suppressed, tool, findings."""
+    """The `sarif` evidence kind: static analysis findings by severity."""
 
     kind = "sarif"
     version = "4"
     title = "SARIF scan"
     report = "SARIF report"
-    hint = "SARIF: what a scanner found; also GitLab's static analysis and search for secrets"
+    hint = "SARIF: scanner findings, including GitLab SAST and secret detection"
     facts = {
-        "critical": "findings that are critical",
-        "high": "findings that are high",
-        "medium": "findings that are medium",
-        "low": "findings that are low",
-        "ungraded": "findings that nobody graded",
-        "total": "all findings",
-        "suppressed": "accepted by somebody",
-        "tool": "the scanners",
-        "findings": "the worst 500",
+        "critical": "number of critical findings",
+        "high": "number of high-severity findings",
+        "medium": "number of medium-severity findings",
+        "low": "number of low-severity findings",
+        "ungraded": "number of findings without a severity",
+        "total": "total number of findings",
+        "suppressed": "number of suppressed findings",
+        "tool": "the scanner names",
+        "findings": "the 500 most severe findings",
     }
     presets = (
         Preset(
             "scan",
-            "No critical or high finding",
+            "No critical or high findings",
             "evidence.critical == 0 && evidence.high == 0 && evidence.ungraded == 0",
         ),
     )
     first_facts = (*_COUNTED, "total", SUPPRESSED, "tool")
     added_later = {UNGRADED: 0, "findings": []}
-    columns = ("Finding", "Where")
+    columns = ("Finding", "Location")
     names_flaws = True
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether it has runs and says of which version of SARIF, or is GitLab's own form."""
+        """Match a SARIF log or a GitLab code scanning report."""
         return {"runs", "version"} <= look.members.keys() or is_of_gitlab(look.document)
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return the counts of `stream`; raise EvidenceRejected when it is no SARIF log."""
         document = read_json_of_a_tool(stream, limit=min(limit, LARGEST))
         quotes_secrets = quotes_what_it_found(document)
         log = _read(as_sarif(document) if is_of_gitlab(document) else document)
         findings = log.findings()
-        counts = Counter({severity: len(found) for severity, found in findings.items()})
-        worst_first = (each for severity in _COUNTED for each in findings.get(severity, ()))
+        counts = Counter({severity: len(group) for severity, group in findings.items()})
+        worst_first = (finding for severity in _COUNTED for finding in findings.get(severity, ()))
         facts: dict[str, Json] = {name: counts[name] for name in (*_COUNTED, SUPPRESSED)}
         facts |= {
             "total": sum(counts[name] for name in _COUNTED),
             "tool": clip(log.tools, 200),
-            "findings": [named(each) for each in islice(worst_first, _LISTED)],
+            "findings": [named(finding) for finding in islice(worst_first, _LISTED)],
         }
         return Parsed(
             _outcome(log, counts),
@@ -188,38 +187,38 @@ class SarifParser(Kind):
         )
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
-        """Return the sum."""
         facts = summed(reports, (*_COUNTED, "total", SUPPRESSED))
-        tools = dict.fromkeys(str(each.facts["tool"]) for each in reports)
+        tools = dict.fromkeys(str(report.facts["tool"]) for report in reports)
         facts["tool"] = clip(", ".join(tools), 200)
-        findings = [one for each in reports for one in as_list(each.facts.get("findings"))]
-        findings.sort(key=lambda one: _COUNTED.index(str(as_mapping(one)["severity"])))
+        findings = [
+            finding for report in reports for finding in as_list(report.facts.get("findings"))
+        ]
+        findings.sort(key=lambda finding: _COUNTED.index(str(as_mapping(finding)["severity"])))
         facts["findings"] = findings[:_LISTED]
         return [Parsed(worst(reports), facts, summaries(reports), name_of_all(reports))]
 
     def rows(self, facts: Facts) -> Sequence[Row]:
-        """Return the worst findings."""
         return [
-            Row(each.id, f"{each.severity} in {each.where or 'no place'}")
-            for each in self.flaws(facts)[:_SHOWN]
+            Row(finding.id, f"{finding.severity} in {finding.where or 'an unknown location'}")
+            for finding in self.flaws(facts)[:_SHOWN]
         ]
 
     def flaws(self, facts: Facts) -> Sequence[Flaw]:
-        """Return what the scanner found, the worst first."""
         return [
             Flaw(
-                str(each.get("id", "no id")),
-                str(each["severity"]),
-                str(each.get("where", "")),
-                str(each.get("title", "")),
+                str(finding.get("id", "no id")),
+                str(finding["severity"]),
+                str(finding.get("where", "")),
+                str(finding.get("title", "")),
             )
-            for each in map(as_mapping, as_list(facts.get("findings")))
+            for finding in map(as_mapping, as_list(facts.get("findings")))
         ]
 
     def as_asked(self, facts: Facts, names: Collection[str]) -> Facts:
-        """Return the facts; what nobody graded is medium to a rule that does not ask for it.
+        """Return the facts, counting ungraded findings as medium unless the gate reads `ungraded`.
 
-        That is what a missing level means in SARIF 2.1.0 (section 3.27.10), and how such rules were written.
+        Medium is the default for a missing level (SARIF 2.1.0, section 3.27.10), and such gates
+        rely on it.
         """
         facts = super().as_asked(facts, names)
         ungraded, medium = facts[UNGRADED], facts["medium"]
@@ -228,18 +227,19 @@ class SarifParser(Kind):
         return {**facts, "medium": medium + ungraded}
 
     def remark(self, facts: Facts, names: Collection[str]) -> str:
-        """Say what no severity counts, unless the rule asks."""
+        """Return a warning about ungraded findings, unless the gate reads `ungraded`."""
         number = facts.get(UNGRADED)
         if not number or UNGRADED in names:
             return ""
-        are = "1 finding is" if number == 1 else f"{number} findings are"
-        return f"{are} ungraded: nobody says how bad, and it may be critical."
+        count_phrase = "1 finding is" if number == 1 else f"{number} findings are"
+        return f"{count_phrase} ungraded and could be critical."
 
 
 def _category(run: Object) -> str:
-    """Return what this run is about: CodeQL names the language, Trivy the image.
+    """Return a run's category, such as the language (CodeQL) or the image (Trivy).
 
-    Of an automation's id the part behind the last slash names one run only (2.1.0, section 3.17.3).
+    The part of the automation ID after the last slash is unique to one run and is dropped (SARIF
+    2.1.0, section 3.17.3).
     """
     category = str(as_object(run.get("automationDetails")).get("id", "")).rpartition("/")[0]
     repository = repository_of(str(as_object(run.get("properties")).get("imageName", "")))
@@ -248,12 +248,13 @@ def _category(run: Object) -> str:
 
 def _read(document: Json) -> _Log:
     if not isinstance(document, Mapping) or not isinstance(document.get("runs"), list):
-        raise EvidenceRejected("A SARIF log is a JSON object with a list named runs.")
+        raise EvidenceRejected("A SARIF log must be a JSON object with a list named runs.")
     version = document.get("version", "2.1.0")
     if version != "1.0.0" and not str(version).startswith("2.1."):
         raise EvidenceRejected(
-            f"This is SARIF {clip(str(version), 30)}. Let the tool write 2.1.0 (or 1.0.0, as the C# compiler "
-            "does): the drafts between the two say suppressions and rules in other ways."
+            f"SARIF version {clip(str(version), 30)} is not supported. Configure the tool to "
+            "write SARIF 2.1.0 or 1.0.0. The drafts in between represent suppressions and rules "
+            "differently."
         )
     runs = as_objects(document["runs"])
     if sum(len(as_objects(run.get("results"))) for run in runs) > MOST_RESULTS:
@@ -265,23 +266,26 @@ def _outcome(log: _Log, counts: Counter[str]) -> EvidenceOutcome:
     if log.gave_up or log.errors:
         return EvidenceOutcome.ERROR
     if log.scanned_nothing:
-        # Before what other runs found: a rule that allows those must not pass the run that never looked.
+        # Checked first, so a gate that tolerates the other runs' findings cannot pass a run that
+        # scanned nothing.
         return EvidenceOutcome.INCONCLUSIVE
     return EvidenceOutcome.FAIL if counts["critical"] or counts["high"] else EvidenceOutcome.PASS
 
 
 def _summary(log: _Log, counts: Counter[str]) -> str:
     if not log.runs:
-        return "The log holds no run of a scanner."
+        return "The SARIF log contains no runs."
     tool = clip(log.tools, 80)
     if log.gave_up:
-        return f"{tool} says that it did not finish."
+        return f"{tool} reports that the scan did not finish."
     if log.errors:
         return (
             f"{tool} logged errors while scanning ({log.errors}), so its results are incomplete. "
             "Fix the errors in the report's notifications and scan again."
         )
     if log.scanned_nothing:
-        return f"{tool} reports no results, not even an empty list: nothing was scanned."
-    found = [f"{counts[name]} {name}" for name in _COUNTED if counts[name]]
-    return f"{tool} found {', '.join(found) or 'nothing'}."
+        return (
+            f"{tool} did not scan anything: the report has no results list or no scanned artifacts."
+        )
+    parts = [f"{counts[name]} {name}" for name in _COUNTED if counts[name]]
+    return f"{tool} found {', '.join(parts) or 'no issues'}."

@@ -1,7 +1,7 @@
-"""The findings of a SARIF log, each with its severity, in the forms of 2.1.0 and 1.0.0.
+"""Extracts findings and their severities from SARIF 2.1.0 and 1.0.0 logs.
 
-Nothing in SARIF 2.1.0 says how bad a vulnerability is, so every scanner has its own way; `_SAID` lists them
-in the order in which they are believed. Read from the writers of Trivy (pkg/report/sarif.go),
+SARIF has no standard field for vulnerability severity, so each scanner uses its own properties.
+`_SEVERITY_PROPERTIES` lists them in order of precedence. Sources: Trivy (pkg/report/sarif.go),
 dependency-check (sarifReport.vsl) and Snyk (formatters/sarif-output.ts).
 """
 
@@ -20,7 +20,7 @@ UNGRADED: Final = "ungraded"
 SUPPRESSED: Final = "suppressed"
 _LONGEST: Final = 200
 _SECRETS: Final = re.compile(r"(?<=://)[^/?#]*@|[?#].*", re.DOTALL)
-"""What an address may hold besides a place: a password, a token."""
+"""The parts of a URL that can contain a password or token."""
 _NO_PROBLEM: Final = frozenset({"pass", "notApplicable", "informational"})
 
 _SAID: Final[tuple[tuple[str, Callable[[Json], str | None]], ...]] = (
@@ -36,30 +36,30 @@ _SAID: Final[tuple[tuple[str, Callable[[Json], str | None]], ...]] = (
     ("cvssv2_score", severity_in_cvss_2),
     ("cvssv2_severity", severity_of),
 )
-"""Members of the property bag of a result or its rule."""
+"""Keys in the property bag of a result or rule."""
 _TAGS: Final = frozenset({"CRITICAL", "HIGH", "MEDIUM", "LOW"})
-"""Trivy's tags name the severity; its template for SARIF has it nowhere else."""
+"""Trivy's SARIF template records the severity only as a tag."""
 _UNKNOWN: Final = frozenset({"UNKNOWN", "Unknown", "unknown", "UNSPECIFIED"})
 _IN_WORDS: Final = re.compile(r"(critical|high|medium|low) severity - ", re.IGNORECASE)
-"""Snyk's description of a rule; its scores are missing in older versions, and `undefined` in some newer."""
+"""Matches Snyk's rule descriptions. Its scores are missing or `undefined` in some versions."""
 
 
 @dataclass(frozen=True, slots=True)
 class Rules:
-    """The rules of a run: a result names its rule by index, by id, or by both."""
+    """The rules of a run. A result refers to its rule by index, by ID or by both."""
 
     of_driver: Sequence[Object]
     of_extensions: Sequence[Sequence[Object]]
     by_id: Mapping[str, Object]
 
     def of(self, result: Object) -> Object:
-        """Return the rule of a result; an index says exactly which, an id may be there twice."""
+        """Return a result's rule. The index is preferred because IDs are not always unique."""
         reference = as_object(result.get("rule"))
         name = result.get("ruleId") or reference.get("id")
         index = result.get("ruleIndex", reference.get("index"))
-        found = self._at(index, as_object(reference.get("toolComponent")).get("index"))
-        if found is not None and (not isinstance(name, str) or _is_named(found, name)):
-            return found
+        rule = self._at(index, as_object(reference.get("toolComponent")).get("index"))
+        if rule is not None and (not isinstance(name, str) or _is_named(rule, name)):
+            return rule
         if not isinstance(name, str):
             return {}
         return self.by_id.get(name) or self.by_id.get(name.rpartition("/")[0]) or {}
@@ -70,11 +70,11 @@ class Rules:
 
 
 Graded = tuple[str, Object, Object]
-"""A finding's severity, its result and its rule."""
+"""A finding's severity, result and rule."""
 
 
 def graded(run: Object) -> Iterator[Graded]:
-    """Yield every finding that counts: its severity, `ungraded` or `suppressed`."""
+    """Yield each finding of a run with its severity, which can be `ungraded` or `suppressed`."""
     rules = _rules(run)
     for result in as_objects(run.get("results")):
         if str(result.get("kind")) in _NO_PROBLEM or result.get("baselineState") == "absent":
@@ -86,64 +86,64 @@ def graded(run: Object) -> Iterator[Graded]:
 
 
 def graded_in_1_0(run: Object) -> Iterator[Graded]:
-    """Yield the same for a run of SARIF 1.0.0, which the C# compiler writes unless it is told otherwise."""
+    """Yield each finding of a SARIF 1.0.0 run, the C# compiler's default format."""
     rules = as_object(run.get("rules"))
     for result in as_objects(run.get("results")):
         rule = as_object(rules.get(str(result.get("ruleKey") or result.get("ruleId"))))
         level = result.get("level") or rule.get("defaultLevel")
         if level in _NO_PROBLEM or result.get("baselineState") == "absent":
             continue
-        said = _said(result) or _said(rule) or severity_of(level) or UNGRADED
-        yield SUPPRESSED if result.get("suppressionStates") else said, result, rule
+        stated_severity = _said(result) or _said(rule) or severity_of(level) or UNGRADED
+        yield SUPPRESSED if result.get("suppressionStates") else stated_severity, result, rule
 
 
 def named(finding: Graded) -> dict[str, Json]:
-    """Return a finding as people know it: its rule, what that is about, and where.
+    """Return a finding's severity, rule ID, title and location.
 
-    What the scanner says about the place itself stays in the report: it may quote a secret that it found.
+    The result's message is omitted because it can quote a detected secret.
     """
     severity, result, rule = finding
     name = result.get("ruleId") or result.get("ruleKey") or rule.get("id")
-    about = as_object(rule.get("shortDescription")).get("text") or rule.get("name")
-    said = {"id": name, "title": about if about != name else None, "where": _where(result)}
-    shown = {
+    title = as_object(rule.get("shortDescription")).get("text") or rule.get("name")
+    fields = {"id": name, "title": title if title != name else None, "where": _where(result)}
+    present = {
         key: clip(value, _LONGEST)
-        for key, value in said.items()
+        for key, value in fields.items()
         if isinstance(value, str) and value
     }
-    return {"severity": severity, **shown}
+    return {"severity": severity, **present}
 
 
 def _where(result: Object) -> str:
-    for place in as_objects(result.get("locations")):
-        physical = as_object(place.get("physicalLocation") or place.get("resultFile"))
+    for location in as_objects(result.get("locations")):
+        physical = as_object(location.get("physicalLocation") or location.get("resultFile"))
         uri = as_object(physical.get("artifactLocation")).get("uri") or physical.get("uri")
         line = as_object(physical.get("region")).get("startLine")
         if isinstance(uri, str):
-            plain = _SECRETS.sub("", uri)
-            return f"{plain}:{line}" if isinstance(line, int) else plain
+            safe_uri = _SECRETS.sub("", uri)
+            return f"{safe_uri}:{line}" if isinstance(line, int) else safe_uri
     return ""
 
 
 def driver_of(run: Object) -> Object:
-    """Return the component that did the work."""
+    """Return the run's primary tool component."""
     return as_object(as_object(run.get("tool")).get("driver"))
 
 
 def _rules(run: Object) -> Rules:
-    of_driver = as_objects(driver_of(run).get("rules"))
+    driver_rules = as_objects(driver_of(run).get("rules"))
     extensions = as_objects(as_object(run.get("tool")).get("extensions"))
-    of_extensions = [as_objects(each.get("rules")) for each in extensions]
+    extension_rules = [as_objects(extension.get("rules")) for extension in extensions]
     by_id: dict[str, Object] = {}
-    for rule in (*of_driver, *(rule for rules in of_extensions for rule in rules)):
+    for rule in (*driver_rules, *(rule for rules in extension_rules for rule in rules)):
         if isinstance(name := rule.get("id"), str):
             by_id[name] = _worse(by_id.get(name), rule)
-    return Rules(of_driver, of_extensions, by_id)
+    return Rules(driver_rules, extension_rules, by_id)
 
 
-def _worse(known: Object | None, rule: Object) -> Object:
-    """Of two rules with one id, and no index to tell them apart, the worse one is meant."""
-    return rule if known is None or _rank(rule) < _rank(known) else known
+def _worse(existing: Object | None, rule: Object) -> Object:
+    """Return the more severe of two rules with the same ID."""
+    return rule if existing is None or _rank(rule) < _rank(existing) else existing
 
 
 def _rank(rule: Object) -> int:
@@ -155,15 +155,15 @@ _ORDER: Final = {name: rank for rank, name in enumerate(SEVERITIES)}
 
 
 def _is_named(rule: Object, name: str) -> bool:
-    """Section 3.27.5: a result's id may go on below that of its rule, as in CA2101/1."""
-    own = rule.get("id")
-    return own is None or own == name or name.startswith(f"{own}/")
+    """Return whether a rule ID refers to this rule. IDs can be hierarchical: CA2101/1 (section 3.27.5)."""
+    rule_id = rule.get("id")
+    return rule_id is None or rule_id == name or name.startswith(f"{rule_id}/")
 
 
 def _severity(result: Object, rule: Object) -> str | None:
-    """Return None for a result that says it is none."""
-    if said := _said(result) or _said(rule):
-        return said
+    """Return a result's severity, or None if its level is `none`."""
+    if stated_severity := _said(result) or _said(rule):
+        return stated_severity
     if _is_unknown(result) or _is_unknown(rule):
         return UNGRADED
     level = result.get("level") or _default_level(rule)
@@ -171,7 +171,7 @@ def _severity(result: Object, rule: Object) -> str | None:
         return None
     if not isinstance(level, str):
         return UNGRADED
-    # An unknown level is no reason to look away.
+    # Treat an unrecognized level as high rather than ignoring it.
     return severity_of(level) or "high"
 
 
@@ -179,48 +179,48 @@ def _default_level(rule: Object) -> Json:
     return as_object(rule.get("defaultConfiguration")).get("level")
 
 
-def _said(holder: Object) -> str | None:
-    """Return what the property bag or the description of a result or rule says of its severity."""
-    bag = as_object(holder.get("properties"))
+def _said(owner: Object) -> str | None:
+    """Return the severity in a result's or rule's properties, tags or description."""
+    properties = as_object(owner.get("properties"))
     for name, read in _SAID:
-        if name in bag and (severity := read(bag[name])):
+        if name in properties and (severity := read(properties[name])):
             return severity
-    tags = bag.get("tags")
+    tags = properties.get("tags")
     for tag in tags if isinstance(tags, list) else ():
         if tag in _TAGS:
             return severity_of(tag)
-    text = as_object(holder.get("shortDescription")).get("text")
-    found = _IN_WORDS.match(text) if isinstance(text, str) else None
-    return severity_of(found[1]) if found else None
+    text = as_object(owner.get("shortDescription")).get("text")
+    match = _IN_WORDS.match(text) if isinstance(text, str) else None
+    return severity_of(match[1]) if match else None
 
 
-def _is_unknown(holder: Object) -> bool:
-    """Return whether the scanner says that it does not know; the level is only a stopgap then."""
-    bag = as_object(holder.get("properties"))
-    tags = bag.get("tags")
-    words = [bag.get(name) for name, _ in _SAID] + (tags if isinstance(tags, list) else [])
-    return any(word in _UNKNOWN for word in words if isinstance(word, str))
+def _is_unknown(owner: Object) -> bool:
+    """Return whether the scanner marks the severity as unknown, making `level` only a placeholder."""
+    properties = as_object(owner.get("properties"))
+    tags = properties.get("tags")
+    values = [properties.get(name) for name, _ in _SAID] + (tags if isinstance(tags, list) else [])
+    return any(value in _UNKNOWN for value in values if isinstance(value, str))
 
 
 def _is_suppressed(result: Object) -> bool:
     return any(
-        one.get("status", "accepted") == "accepted"
-        for one in as_objects(result.get("suppressions"))
+        item.get("status", "accepted") == "accepted"
+        for item in as_objects(result.get("suppressions"))
     )
 
 
-def _entry(listed: Sequence[_Entry], index: Json) -> _Entry | None:
-    """Return the entry that an index names; None where it names none (SARIF writes -1 for that)."""
+def _entry(items: Sequence[_Entry], index: Json) -> _Entry | None:
+    """Return the item at an index, or None if the index is invalid. SARIF uses -1 for "none"."""
     if isinstance(index, bool) or not isinstance(index, int):
         return None
-    return listed[index] if 0 <= index < len(listed) else None
+    return items[index] if 0 <= index < len(items) else None
 
 
 def as_object(value: Json) -> Object:
-    """Return an object; an empty one for what is none."""
+    """Return the value if it is a mapping, otherwise an empty dict."""
     return value if isinstance(value, Mapping) else {}
 
 
 def as_objects(value: Json) -> list[Object]:
-    """Return the entries of a list as objects; nothing for what is no list."""
-    return [as_object(one) for one in value] if isinstance(value, list) else []
+    """Return a list's items as mappings, or an empty list if the value is not a list."""
+    return [as_object(item) for item in value] if isinstance(value, list) else []

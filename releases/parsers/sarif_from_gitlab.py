@@ -1,6 +1,6 @@
-"""GitLab's static analysis and search for secrets, as SARIF says the same (`security-report-schemas`).
+"""Converts GitLab's code scanning and secret detection reports (`security-report-schemas`) to SARIF.
 
-GitLab's dependency and container scanning have the same form and are about packages: `scanners/gitlab.py`.
+Dependency and container scanning reports share the schema but belong to the `vulnerabilities` kind.
 """
 
 from typing import Final
@@ -15,25 +15,31 @@ _OF_CODE: Final = frozenset({"sast", "dast", "api_fuzzing", "coverage_fuzzing", 
 
 
 def is_of_gitlab(document: Json) -> bool:
-    """Return whether it is one of GitLab's reports about code."""
-    members = as_mapping(document)
-    return "vulnerabilities" in members and text(members, "scan", "type") in _OF_CODE
+    """Return whether the document is a GitLab SAST, DAST, fuzzing or secret detection report."""
+    report = as_mapping(document)
+    return "vulnerabilities" in report and text(report, "scan", "type") in _OF_CODE
 
 
 def quotes_what_it_found(document: Json) -> bool:
-    """Return whether the secrets that were found stand in the report themselves."""
+    """Return whether the report contains the detected secrets themselves."""
     return text(document, "scan", "type") == _SECRETS
 
 
 def as_sarif(document: Json) -> Json:
-    """Return the same findings as a log of SARIF 2.1.0."""
-    members = as_mapping(document)
-    scan = as_mapping(members.get("scan"))
-    flaws = list(objects(members.get("vulnerabilities")))
-    rules = {_rule(each): text(each, "name") or text(each, "message") for each in flaws}
+    """Convert the report to a SARIF 2.1.0 log."""
+    report = as_mapping(document)
+    scan = as_mapping(report.get("scan"))
+    vulnerabilities = list(objects(report.get("vulnerabilities")))
+    rules = {
+        _rule(vulnerability): text(vulnerability, "name") or text(vulnerability, "message")
+        for vulnerability in vulnerabilities
+    }
     driver: dict[str, Json] = {
         "name": text(scan, "scanner", "name") or "a scanner of GitLab",
-        "rules": [{"id": id_, "shortDescription": {"text": said}} for id_, said in rules.items()],
+        "rules": [
+            {"id": id_, "shortDescription": {"text": description}}
+            for id_, description in rules.items()
+        ],
     }
     return {
         "version": "2.1.0",
@@ -41,25 +47,25 @@ def as_sarif(document: Json) -> Json:
             {
                 "tool": {"driver": driver},
                 "invocations": [{"executionSuccessful": scan.get("status") != "failure"}],
-                "results": [_result(each) for each in flaws],
+                "results": [_result(vulnerability) for vulnerability in vulnerabilities],
             }
         ],
     }
 
 
-def _rule(flaw: Facts) -> str:
-    ids = (text(each, "value") for each in objects(flaw.get("identifiers")))
-    return next(filter(None, ids), text(flaw, "id"))
+def _rule(vulnerability: Facts) -> str:
+    ids = (text(identifier, "value") for identifier in objects(vulnerability.get("identifiers")))
+    return next(filter(None, ids), text(vulnerability, "id"))
 
 
-def _result(flaw: Facts) -> dict[str, Json]:
-    place = as_mapping(flaw.get("location"))
-    where: dict[str, Json] = {
-        "artifactLocation": {"uri": text(place, "file") or text(place, "path")},
-        "region": {"startLine": place.get("start_line")},
+def _result(vulnerability: Facts) -> dict[str, Json]:
+    location = as_mapping(vulnerability.get("location"))
+    physical_location: dict[str, Json] = {
+        "artifactLocation": {"uri": text(location, "file") or text(location, "path")},
+        "region": {"startLine": location.get("start_line")},
     }
     return {
-        "ruleId": _rule(flaw),
-        "properties": {"severity": text(flaw, "severity")},
-        "locations": [{"physicalLocation": where}],
+        "ruleId": _rule(vulnerability),
+        "properties": {"severity": text(vulnerability, "severity")},
+        "locations": [{"physicalLocation": physical_location}],
     }

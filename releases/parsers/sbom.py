@@ -1,4 +1,4 @@
-"""Software bills of materials: what is in it, and under which licences."""
+"""Parser for software bills of materials (SBOMs): components and their licenses."""
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
@@ -32,7 +32,7 @@ _COUNTS: Final = (
 
 
 class Sbom(Kind):
-    """Facts: components, licenses, expressions, and counts of what is missing."""
+    """The `sbom` evidence kind: components, licenses and counts of missing metadata."""
 
     kind = "sbom"
     version = "2"
@@ -41,23 +41,23 @@ class Sbom(Kind):
     hint = "SBOM: CycloneDX, SPDX or Syft"
     facts = {
         "format": "cyclonedx, spdx or syft",
-        "spec_version": "of the format",
-        "components": "components",
-        "without_version": "without a version",
-        "without_purl": "without a package URL",
-        "without_license": "without a licence",
-        "suppliers_missing": "without a supplier",
-        "dependencies": "who needs whom; 0 for a flat list",
-        "excluded": "not delivered",
-        "licenses": "SPDX id to components",
-        "unlicensed": "names without a licence",
-        "unknown_licenses": "licences that SPDX does not list",
-        "expressions": "each statement about licences, once",
+        "spec_version": "version of the SBOM format",
+        "components": "number of components",
+        "without_version": "number of components without a version",
+        "without_purl": "number of components without a package URL",
+        "without_license": "number of components without a license",
+        "suppliers_missing": "number of components without a supplier",
+        "dependencies": "number of dependency relationships; 0 for a flat list",
+        "excluded": "number of components that are not shipped",
+        "licenses": "number of components by SPDX license ID",
+        "unlicensed": "names of components without a license",
+        "unknown_licenses": "licenses that are not on the SPDX list",
+        "expressions": "each distinct license expression, with its components",
     }
     presets = (
         Preset(
             "licences",
-            "No component under {deny}",
+            "No components licensed under {deny}",
             asks={"deny": ("AGPL-*", "SSPL-1.0")},
             more={"licenses": {"deny": "{deny}"}},
         ),
@@ -72,21 +72,23 @@ class Sbom(Kind):
     facts_for_rules = ("licenses",)
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether it lists components; one with flaws only is a scan."""
+        """Match an SBOM. A BOM with vulnerabilities but no components is a vulnerability report."""
         if look.root:
             return look.namespace.startswith(cyclonedx.NAMESPACE)
-        has_only_flaws = "vulnerabilities" in look.members and "components" not in look.members
-        return is_bom(look.document) and not has_only_flaws
+        has_only_vulnerabilities = (
+            "vulnerabilities" in look.members and "components" not in look.members
+        )
+        return is_bom(look.document) and not has_only_vulnerabilities
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return what is in the SBOM; raise EvidenceRejected for any other report."""
         document = read_document(
             stream, limit=min(limit, LARGEST), from_xml={"bom": cyclonedx.from_xml}
         )
         bom = read_bom(document)
         if bom is None:
             raise EvidenceRejected(
-                "The report is no SBOM that is known: CycloneDX (JSON or XML), SPDX 2 or 3 (JSON), or Syft's."
+                "The SBOM format is not supported. Upload CycloneDX (JSON or XML), SPDX 2 or 3 "
+                "(JSON), or Syft JSON."
             )
         if len(bom.components) > MOST_COMPONENTS:
             raise EvidenceRejected(f"The SBOM has more than {MOST_COMPONENTS:,} components.")
@@ -103,65 +105,75 @@ class Sbom(Kind):
         )
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
-        """Return the sum: what several SBOMs list counts in each."""
+        """Add up the SBOMs. A component that appears in several of them counts each time."""
         facts = summed(reports, _COUNTS)
-        each_id = [Parsed(one.outcome, as_mapping(one.facts["licenses"]), "") for one in reports]
-        facts["licenses"] = summed(each_id, {name for one in each_id for name in one.facts})
+        license_counts = [
+            Parsed(report.outcome, as_mapping(report.facts["licenses"]), "") for report in reports
+        ]
+        facts["licenses"] = summed(
+            license_counts, {name for report in license_counts for name in report.facts}
+        )
         for name in ("unlicensed", "unknown_licenses"):
-            listed = (said for one in reports for said in as_list(one.facts[name]))
-            facts[name] = list(dict.fromkeys(map(str, listed)))[:_LISTED]
+            values = (value for report in reports for value in as_list(report.facts[name]))
+            facts[name] = list(dict.fromkeys(map(str, values)))[:_LISTED]
         facts["expressions"] = _merged(
-            as_mapping(said) for one in reports for said in as_list(one.facts["expressions"])
+            as_mapping(value)
+            for report in reports
+            for value in as_list(report.facts["expressions"])
         )
         return [Parsed(worst(reports), facts, summaries(reports), name_of_all(reports))]
 
 
 def _facts(bom: Bom) -> dict[str, Json]:
-    components = list({each.label: each for each in bom.components if each.label}.values())
-    under: dict[str, list[Component]] = defaultdict(list)
-    for each in components:
-        under[expression_of(each.licenses)].append(each)
-    if len(under) > MOST_EXPRESSIONS:
+    components = list(
+        {component.label: component for component in bom.components if component.label}.values()
+    )
+    by_expression: dict[str, list[Component]] = defaultdict(list)
+    for component in components:
+        by_expression[expression_of(component.licenses)].append(component)
+    if len(by_expression) > MOST_EXPRESSIONS:
         raise EvidenceRejected(
-            f"The SBOM has more than {MOST_EXPRESSIONS:,} different statements about licences."
+            f"The SBOM has more than {MOST_EXPRESSIONS:,} distinct license expressions."
         )
     ids = Counter[str]()
-    for expression, those in under.items():
+    for expression, group in by_expression.items():
         if expression != NOT_STATED:
-            ids.update(dict.fromkeys(ids_in(expression), len(those)))
-    unlicensed = under.get(NOT_STATED, [])
+            ids.update(dict.fromkeys(ids_in(expression), len(group)))
+    unlicensed = by_expression.get(NOT_STATED, [])
     return {
         "format": bom.format,
         "spec_version": clip(bom.spec_version, 40),
         "components": len(components),
-        "without_version": sum(not each.version for each in components),
-        "without_purl": sum(not each.purl for each in components),
+        "without_version": sum(not component.version for component in components),
+        "without_purl": sum(not component.purl for component in components),
         "without_license": len(unlicensed),
-        "suppliers_missing": sum(not each.has_supplier for each in components),
+        "suppliers_missing": sum(not component.has_supplier for component in components),
         "dependencies": bom.dependencies,
         "excluded": bom.excluded,
         "licenses": dict(ids.most_common(_LISTED)),
-        "unlicensed": [clip(each.label, _LONGEST) for each in unlicensed[:_LISTED]],
-        "unknown_licenses": sorted(each for each in ids if not is_known(each))[:_LISTED],
+        "unlicensed": [clip(component.label, _LONGEST) for component in unlicensed[:_LISTED]],
+        "unknown_licenses": sorted(license_id for license_id in ids if not is_known(license_id))[
+            :_LISTED
+        ],
         "expressions": [
             {
                 "expression": expression,
-                "components": len(those),
-                "packages": [clip(each.label, _LONGEST) for each in those[:_NAMED]],
+                "components": len(group),
+                "packages": [clip(component.label, _LONGEST) for component in group[:_NAMED]],
             }
-            for expression, those in sorted(under.items())
+            for expression, group in sorted(by_expression.items())
         ],
     }
 
 
 def _merged(expressions: Iterable[Facts]) -> list[Json]:
-    """Return each expression once, with the packages of all."""
+    """Merge entries with the same license expression."""
     counts = Counter[str]()
     packages: dict[str, list[Json]] = defaultdict(list)
-    for each in expressions:
-        name, number = str(each["expression"]), each["components"]
+    for expression in expressions:
+        name, number = str(expression["expression"]), expression["components"]
         counts[name] += number if isinstance(number, int) else 0
-        packages[name] += as_list(each["packages"])
+        packages[name] += as_list(expression["packages"])
     return [
         {"expression": name, "components": counts[name], "packages": packages[name]}
         for name in sorted(counts)
@@ -171,21 +183,24 @@ def _merged(expressions: Iterable[Facts]) -> list[Json]:
 def _summary(bom: Bom, facts: Facts) -> str:
     count = facts["components"]
     if not count:
-        said = "The SBOM lists no component."
+        summary = "The SBOM lists no components."
     elif count == 1:
-        said = "1 component."
+        summary = "1 component."
     else:
-        said = f"{count} components."
+        summary = f"{count} components."
     if facts["without_license"]:
-        states = "states" if facts["without_license"] == 1 else "state"
-        said += f" {facts['without_license']} of them {states} no licence."
+        verb = "has" if facts["without_license"] == 1 else "have"
+        summary += f" {facts['without_license']} of them {verb} no license."
     if count and bom.about and len(bom.components) <= _SUSPICIOUSLY_FEW:
-        said += " That is little for an image: was the right thing scanned?"
+        summary += " That is unusually few for an image. Check that the right image was scanned."
     if bom.vulnerabilities:
-        flaws = (
+        vulnerability_count = (
             "1 vulnerability"
             if bom.vulnerabilities == 1
             else f"{bom.vulnerabilities} vulnerabilities"
         )
-        said += f" It lists {flaws} too: gates read those from the same file, sent as kind vulnerabilities."
-    return said
+        summary += (
+            f" The SBOM also lists {vulnerability_count}. For gates to check vulnerabilities, "
+            "upload the same file as kind vulnerabilities."
+        )
+    return summary

@@ -1,4 +1,4 @@
-"""OpenSSF Scorecard: how well a repository is kept (`ossf/scorecard` pkg/scorecard/json.go)."""
+"""Parser for OpenSSF Scorecard results (`ossf/scorecard` pkg/scorecard/json.go)."""
 
 from typing import BinaryIO, Final
 
@@ -19,24 +19,24 @@ _MEMBERS: Final = frozenset({"scorecard", "checks", "score"})
 
 
 class Scorecard(Kind):
-    """Facts: score, checks, undecided, repository, commit."""
+    """The `scorecard` evidence kind: scores for a repository's security practices."""
 
     kind = "scorecard"
     version = "1"
-    title = "Scorecard of a repository"
+    title = "OpenSSF Scorecard"
     report = "scorecard"
     hint = "Repository: OpenSSF Scorecard"
     facts = {
-        "score": "0 to 10",
-        "checks": "by name, 0 to 10",
-        "undecided": "checks that could not be decided",
-        "repository": "whose it is",
-        "commit": "the commit that was looked at",
+        "score": "overall score, 0 to 10",
+        "checks": "score of each check, 0 to 10",
+        "undecided": "number of inconclusive checks",
+        "repository": "the scored repository",
+        "commit": "the scored commit",
     }
     presets = (
         Preset(
             "scorecard",
-            "The scorecard has at least {score}",
+            "The Scorecard score is at least {score}",
             "evidence.score >= {score}",
             {"score": 7},
         ),
@@ -44,36 +44,38 @@ class Scorecard(Kind):
     first_facts = ("score", "repository", "commit")
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether Scorecard writes so."""
         return look.members.keys() >= _MEMBERS
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return the scores; raise EvidenceRejected for any other report."""
-        members = as_mapping(read_json_of_a_tool(stream, limit=min(limit, LARGEST)))
-        if not members.keys() >= _MEMBERS:
-            raise EvidenceRejected("The report is none of Scorecard: scorecard --format=json.")
+        report = as_mapping(read_json_of_a_tool(stream, limit=min(limit, LARGEST)))
+        if not report.keys() >= _MEMBERS:
+            raise EvidenceRejected(
+                "The file is not a Scorecard report. Generate one with scorecard --format=json."
+            )
         scores = {
-            clip(text(each, "name"), 100): number(each.get("score"))
-            for each in list(objects(members["checks"]))[:_MOST]
+            clip(text(check, "name"), 100): number(check.get("score"))
+            for check in list(objects(report["checks"]))[:_MOST]
         }
-        # -1 is no bad score: nobody could tell.
+        # A score of -1 means that the check was inconclusive.
         decided: dict[str, Json] = {
             name: score for name, score in scores.items() if score is not None and score >= 0
         }
-        score = number(members["score"])
+        score = number(report["score"])
         facts: dict[str, Json] = {
             "checks": decided,
             "undecided": len(scores) - len(decided),
-            "repository": clip(text(members, "repo", "name"), 300),
-            "commit": clip(text(members, "repo", "commit"), 100),
+            "repository": clip(text(report, "repo", "name"), 300),
+            "commit": clip(text(report, "repo", "commit"), 100),
         }
         name = str(facts["repository"])[:200]
         if not decided or score is None or score < 0:
-            return Parsed(EvidenceOutcome.INCONCLUSIVE, facts, "No check could be decided.", name)
+            return Parsed(
+                EvidenceOutcome.INCONCLUSIVE, facts, "All checks were inconclusive.", name
+            )
         return Parsed(
             EvidenceOutcome.PASS,
             {**facts, "score": score},
-            f"{score:g} of 10.",
+            f"Score: {score:g} of 10.",
             name,
             subjects=(name,),
         )

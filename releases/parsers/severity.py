@@ -1,7 +1,7 @@
-"""How bad a finding is, in the words and scores of every scanner: one table for all.
+"""Maps the ratings and scores of all scanners to one severity scale.
 
-A score is CVSS: from 9.0 critical, 7.0 high, 4.0 medium, above 0 low (CVSS 3.1 section 5, the same in 4.0).
-CVSS 2 knows no critical (NVD's bands end with high at 10.0).
+Scores are CVSS: 9.0 and up is critical, 7.0 high, 4.0 medium and above 0 low (CVSS 3.1 section 5,
+unchanged in 4.0). CVSS 2 has no critical band; NVD rates up to 10.0 as high.
 """
 
 from collections.abc import Mapping
@@ -10,7 +10,7 @@ from typing import Final
 from common.canonical import Json
 
 SEVERITIES: Final = ("critical", "high", "medium", "low")
-"""The worst first."""
+"""Ordered from most to least severe."""
 
 _WORDS: Final[Mapping[str, tuple[str, ...]]] = {
     "critical": ("critical", "blocker", "severe", "fatal"),
@@ -18,35 +18,35 @@ _WORDS: Final[Mapping[str, tuple[str, ...]]] = {
     "medium": ("medium", "moderate", "warning", "warn"),
     "low": ("low", "minor", "negligible", "unimportant", "note", "info", "informational"),
 }
-_BY_WORD: Final = {word: severity for severity, words in _WORDS.items() for word in words}
+_BY_WORD: Final = {word: severity for severity, synonyms in _WORDS.items() for word in synonyms}
 _BANDS: Final = ((9.0, "critical"), (7.0, "high"), (4.0, "medium"), (0.0, "low"))
 _HIGHEST_SCORE: Final = 10
 
 
-def severity_of(said: Json) -> str | None:
-    """Return the severity that a word or a CVSS score means; None for what means none.
+def severity_of(rating: Json) -> str | None:
+    """Return the severity for a rating or CVSS score, or None if it is not recognized.
 
-    A score of 0 is what scanners write where they know none.
+    Scanners write a score of 0 when they have none.
     """
-    if isinstance(said, str) and (word := _BY_WORD.get(said.strip().lower())):
-        return word
-    score = _score(said)
-    return next(name for least, name in _BANDS if score >= least) if score else None
+    if isinstance(rating, str) and (severity := _BY_WORD.get(rating.strip().lower())):
+        return severity
+    score = _score(rating)
+    return next(name for minimum, name in _BANDS if score >= minimum) if score else None
 
 
-def severity_in_cvss_2(said: Json) -> str | None:
-    """Return the severity of a score of CVSS 2."""
-    severity = severity_of(said)
+def severity_in_cvss_2(rating: Json) -> str | None:
+    """Return the severity for a CVSS 2 score."""
+    severity = severity_of(rating)
     return "high" if severity == "critical" else severity
 
 
-def _score(said: Json) -> float:
-    """Return a score between 0 and 10; 0 for what is none."""
-    if isinstance(said, bool) or not isinstance(said, str | int | float):
+def _score(rating: Json) -> float:
+    """Parse a score between 0 and 10. Return 0 for an invalid value."""
+    if isinstance(rating, bool) or not isinstance(rating, str | int | float):
         return 0
     try:
-        score = float(said)
+        score = float(rating)
     except ValueError:
         return 0
-    # Comparisons with NaN are false.
+    # The range check also rejects NaN.
     return score if 0 < score <= _HIGHEST_SCORE else 0

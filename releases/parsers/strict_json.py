@@ -1,6 +1,6 @@
-"""JSON as it should be: no name twice, no NaN, nothing that PostgreSQL cannot keep.
+"""Strict JSON parsing: no duplicate keys, no NaN and nothing that PostgreSQL cannot store.
 
-What other tools write is taken as they write it, where no finding can get lost by that.
+Output of third-party tools is parsed more leniently where that cannot lose a finding.
 """
 
 import json
@@ -14,17 +14,17 @@ from common.canonical import LARGEST_INTEGER, Json
 from releases.parsers.bounded_read import clip, read_text
 from releases.parsers.errors import EvidenceRejected
 
-#: The digits of the largest integer and its sign; longer ones are not even converted.
+# Length of the largest allowed integer, including its sign. Longer ones are not converted.
 _LONGEST_INTEGER: Final = 17
 _WHITE: Final = re.compile(r"\s*")
 _ODD_ESCAPE: Final = re.compile(r"\\u(?:0000|[dD][89a-fA-F])")
 
 
 def read_json(stream: BinaryIO, *, limit: int, finite: bool = True) -> Json:
-    """Return the one JSON value in `stream`; raise EvidenceRejected naming what is wrong.
+    """Parse a single JSON value. Raise EvidenceRejected if it is invalid.
 
-    `finite=False` is for formats in which `NaN` and `Infinity` stand, which are no JSON: they become
-    floats that are not finite, and the parser has to take them out of its facts.
+    With `finite=False`, `NaN` and `Infinity` are accepted as floats, and the caller must keep them
+    out of its facts.
     """
     value = _loads(
         read_text(stream, limit=limit),
@@ -39,46 +39,44 @@ def read_json(stream: BinaryIO, *, limit: int, finite: bool = True) -> Json:
 
 
 def read_json_of_a_tool(stream: BinaryIO, *, limit: int) -> Json:
-    """Return the JSON value that another tool wrote; raise EvidenceRejected for what is none.
+    """Parse JSON written by a third-party tool. Raise EvidenceRejected if it is invalid.
 
-    `NaN` and `Infinity` become floats that are not finite, integers beyond a double become texts, NUL and
-    half characters leave the texts. Of a plain value whose name stands twice in one object the later one
-    counts, as for every reader of JSON: the template of dependency-check writes `security-severity` once
-    for CVSS 3 and again for CVSS 4. A list or an object that is there twice is refused, since one of the
-    two would vanish.
+    `NaN` and `Infinity` become floats, and integers too large for a double become strings. NUL
+    characters are removed and unpaired surrogates replaced. For a duplicate key with scalar values
+    the last one wins, because dependency-check writes `security-severity` once for CVSS 3 and again
+    for CVSS 4. A duplicate key with a list or object is rejected, because data would be lost.
     """
     text = read_text(stream, limit=limit)
     return _loads(text, **_hooks_of_a_tool(text))
 
 
 def documents_of_a_tool(text: str) -> Iterator[Json]:
-    """Yield the JSON values that another tool wrote one after the other, each read as the one above.
+    """Yield concatenated JSON documents, each parsed as by `read_tool_json`.
 
-    Some write one on each line, others print each over many lines. What follows the first has to be an
-    object: a report with something else behind it is broken.
+    A document can span one line or many. Every document after the first must be an object.
     """
     decoder = json.JSONDecoder(**_hooks_of_a_tool(text))
-    place = _after_white(text, 0)
+    offset = _after_white(text, 0)
     while True:
         with _in_words():
-            value, place = decoder.raw_decode(text, place)
+            value, offset = decoder.raw_decode(text, offset)
         yield value
-        place = _after_white(text, place)
-        if place == len(text):
+        offset = _after_white(text, offset)
+        if offset == len(text):
             return
-        if text[place] != "{":
+        if text[offset] != "{":
             with _in_words():
-                raise json.JSONDecodeError("Extra data", text, place)
+                raise json.JSONDecodeError("Extra data", text, offset)
 
 
-def _after_white(text: str, place: int) -> int:
-    found = _WHITE.match(text, place)
-    return found.end() if found else place
+def _after_white(text: str, offset: int) -> int:
+    match = _WHITE.match(text, offset)
+    return match.end() if match else offset
 
 
 def _hooks_of_a_tool(text: str) -> dict[str, Any]:
     return {
-        # Only escapes make a NUL or half a character; most reports have none, and are read much faster.
+        # NUL and surrogates can only come from escapes. Reports without them take a faster path.
         "object_pairs_hook": _object_of_a_tool if _ODD_ESCAPE.search(text) else _object_once,
         "parse_constant": float,
         "parse_int": _integer_of_a_tool,
@@ -94,12 +92,12 @@ def _loads(text: str, **hooks: Any) -> Json:
 
 @contextmanager
 def _in_words() -> Iterator[None]:
-    """Say in a sentence what is wrong with JSON."""
+    """Convert JSON decoding errors to EvidenceRejected."""
     try:
         yield
     except json.JSONDecodeError as error:
         raise EvidenceRejected(
-            f"The report is not JSON: {error.msg} (line {error.lineno}, column {error.colno})."
+            f"The report is not valid JSON: {error.msg} (line {error.lineno}, column {error.colno})."
         ) from None
     except RecursionError:
         raise EvidenceRejected("The report is nested too deeply.") from None
@@ -133,11 +131,11 @@ def _object_once(pairs: Sequence[tuple[str, Any]]) -> dict[str, Any]:
 
 
 def _twice(name: str) -> EvidenceRejected:
-    return EvidenceRejected(f"The report has the name {_shown(name)} twice in one object.")
+    return EvidenceRejected(f"The report has the key {_shown(name)} twice in one object.")
 
 
 def _cleaned(value: Any) -> Any:
-    """Return a value whose texts PostgreSQL can keep; objects inside a list were cleaned before."""
+    """Make a value's strings safe for PostgreSQL. Objects in a list are already sanitized."""
     if isinstance(value, list):
         return [_cleaned(child) for child in value]
     if not isinstance(value, str):
@@ -157,13 +155,13 @@ def _texts(value: Any) -> None:
 
 def _text(text: str) -> None:
     if "\0" in text:
-        raise EvidenceRejected(f"The report has a NUL character in the text {_shown(text)}.")
+        raise EvidenceRejected(f"The report has a NUL character in the string {_shown(text)}.")
     if not text.isascii():
         try:
             text.encode()
         except UnicodeEncodeError:
             raise EvidenceRejected(
-                f"The report has half a character in the text {_shown(text)}."
+                f"The report has an unpaired Unicode surrogate in the string {_shown(text)}."
             ) from None
 
 
@@ -174,7 +172,7 @@ def _constant(name: str) -> NoReturn:
 def _integer(digits: str) -> int:
     if _is_too_large(digits):
         raise EvidenceRejected(
-            f"The report has the integer {clip(digits, 30)}, beyond ±{LARGEST_INTEGER}."
+            f"The report has the integer {clip(digits, 30)}, which is outside the range ±{LARGEST_INTEGER}."
         )
     return int(digits)
 

@@ -1,8 +1,7 @@
-"""YAML as data and nothing else: one document, no tags, no anchors, no name twice, every scalar a text.
+"""Strict YAML parsing: one document, with no tags, anchors or duplicate keys.
 
-A scalar stays the text it was written as, so that `2.0`, `on`, the country code `no` or a digest of digits
-are never something else than that; whoever reads a kind knows what it wants. Without anchors nothing can be
-larger than the file.
+Every scalar stays a string, so `2.0`, `on`, the country code `no` and all-digit digests are never
+converted to another type. Without anchors, the result cannot be larger than the file.
 """
 
 from dataclasses import dataclass, field
@@ -20,35 +19,37 @@ _LOADER: Final = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 
 
 def read_yaml(stream: BinaryIO, *, limit: int) -> Node:
-    """Return the one document in `stream`; raise EvidenceRejected naming what is wrong."""
+    """Parse a single YAML document. Raise EvidenceRejected if it is invalid."""
     documents = documents_of(read_text(stream, limit=limit))
     if len(documents) != 1:
-        raise EvidenceRejected(f"The report has {len(documents)} YAML documents; it must be one.")
+        raise EvidenceRejected(
+            f"The report has {len(documents)} YAML documents. Expected exactly one."
+        )
     return documents[0]
 
 
 def documents_of(text: str, *, subject: str = "The report", lines_before: int = 0) -> list[Node]:
-    """Return the documents in a text.
+    """Parse all YAML documents in a string.
 
     Args:
-        subject: what it is, as sentences begin.
-        lines_before: how many lines of the file stand before it.
+        subject: how error messages refer to the text, such as "The report".
+        lines_before: offset added to line numbers in error messages.
 
     Raises:
-        EvidenceRejected: naming what is wrong, and where.
+        EvidenceRejected: the YAML is invalid. The message includes the line number.
     """
-    reading = _Reading(subject, lines_before)
+    builder = _Reading(subject, lines_before)
     try:
         for event in yaml.parse(text, Loader=_LOADER):
-            reading.take(event)
+            builder.take(event)
     except yaml.YAMLError as error:
-        raise EvidenceRejected(f"{subject} is not YAML: {reading.problem(error)}.") from None
-    return reading.documents
+        raise EvidenceRejected(f"{subject} is not valid YAML: {builder.problem(error)}.") from None
+    return builder.documents
 
 
 @dataclass(slots=True)
 class _Open:
-    """A mapping or a list that is being read; ``key`` waits for its value."""
+    """A mapping or list that is being parsed. ``key`` is the key whose value comes next."""
 
     node: "list[Node] | dict[str, Node]"
     key: str | None = None
@@ -56,7 +57,7 @@ class _Open:
 
 @dataclass(slots=True)
 class _Reading:
-    """What was read so far."""
+    """Builds documents from YAML parser events."""
 
     subject: str
     lines_before: int
@@ -65,7 +66,7 @@ class _Reading:
     nodes: int = 0
 
     def take(self, event: yaml.Event) -> None:
-        """Take the next event of the parser."""
+        """Process the next parser event."""
         if isinstance(event, yaml.NodeEvent):
             self.nodes += 1
             self._refuse(event)
@@ -79,60 +80,59 @@ class _Reading:
             self._put(event.value, event)
 
     def _refuse(self, event: yaml.NodeEvent) -> None:
-        """Refuse what makes YAML dangerous, and what no tool writes that we read."""
-        where = self._line(event)
+        """Reject anchors, aliases and tags, and enforce the depth and size limits."""
+        position = self._line(event)
         if isinstance(event, yaml.AliasEvent) or event.anchor:
             raise EvidenceRejected(
-                f"{self.subject} uses YAML anchors or aliases ({where}); write the value out instead."
+                f"{self.subject} uses YAML anchors or aliases ({position}). Write out the value instead."
             )
         if tag := getattr(event, "tag", None):
             raise EvidenceRejected(
-                f"{self.subject} uses the YAML tag {clip(str(tag), 60)} ({where})."
+                f"{self.subject} uses the YAML tag {clip(str(tag), 60)} ({position}). Tags are not supported."
             )
         if len(self.opened) > DEEPEST:
             raise EvidenceRejected(
-                f"{self.subject} is nested deeper than {DEEPEST} levels ({where})."
+                f"{self.subject} is nested deeper than {DEEPEST} levels ({position})."
             )
         if self.nodes > MOST_NODES:
             raise EvidenceRejected(f"{self.subject} has more than {MOST_NODES} values.")
 
     def _put(self, value: Node, event: yaml.Event) -> None:
-        """Put a value where it belongs: into the list, or as name or value into the mapping, round it."""
+        """Add a value to the enclosing list, or to the enclosing mapping as a key or value."""
         if isinstance(value, str) and "\0" in value:
             raise EvidenceRejected(f"{self.subject} has a NUL character ({self._line(event)}).")
         if not self.opened:
             self.documents.append(value)
             return
-        holder = self.opened[-1]
-        if isinstance(holder.node, list):
-            holder.node.append(value)
-        elif holder.key is None:
-            holder.key = self._name(value, holder.node, event)
+        parent = self.opened[-1]
+        if isinstance(parent.node, list):
+            parent.node.append(value)
+        elif parent.key is None:
+            parent.key = self._name(value, parent.node, event)
         else:
-            holder.node[holder.key] = value
-            holder.key = None
+            parent.node[parent.key] = value
+            parent.key = None
 
     def _name(self, value: Node, mapping: dict[str, Node], event: yaml.Event) -> str:
         if not isinstance(value, str):
             raise EvidenceRejected(
-                f"{self.subject} has a name that is no text ({self._line(event)})."
+                f"{self.subject} has a key that is not a string ({self._line(event)})."
             )
         if value in mapping:
             raise EvidenceRejected(
-                f"{self.subject} has the name {clip(value, 60)} twice in one mapping "
-                f"({self._line(event)})."
+                f"{self.subject} has the key {clip(value, 60)} twice in one mapping ({self._line(event)})."
             )
         return value
 
     def _line(self, event: yaml.Event) -> str:
         mark = event.start_mark
-        return f"line {self.lines_before + mark.line + 1}" if mark else "somewhere"
+        return f"line {self.lines_before + mark.line + 1}" if mark else "unknown line"
 
     def problem(self, error: yaml.YAMLError) -> str:
-        """Return what the parser says, and where."""
-        said = getattr(error, "problem", None) or str(error)
+        """Return the parser's error message with its position."""
+        message = getattr(error, "problem", None) or str(error)
         mark = getattr(error, "problem_mark", None)
         line = (
             f" (line {self.lines_before + mark.line + 1}, column {mark.column + 1})" if mark else ""
         )
-        return f"{clip(str(said), 120)}{line}"
+        return f"{clip(str(message), 120)}{line}"

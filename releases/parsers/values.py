@@ -1,4 +1,4 @@
-"""Looking into JSON that another tool wrote: what is not there, or is of another type, is nothing."""
+"""Lenient accessors for third-party JSON. A missing value or wrong type gives an empty result."""
 
 from collections.abc import Iterator
 
@@ -8,33 +8,33 @@ from releases.parsers.port import Facts
 
 
 def objects(value: Json) -> Iterator[Facts]:
-    """Yield the objects of a list; nothing for what is no list."""
-    return (each for each in as_list(value) if isinstance(each, dict))
+    """Yield the objects in a list. Yield nothing if the value is not a list."""
+    return (item for item in as_list(value) if isinstance(item, dict))
 
 
-def text(of: Json, *path: str) -> str:
-    """Return the text at the end of a path through objects; empty where there is none."""
+def text(value: Json, *path: str) -> str:
+    """Return the string at a path of keys, or an empty string if there is none."""
     for name in path:
-        of = of.get(name) if isinstance(of, dict) else None
-    return of if isinstance(of, str) else ""
+        value = value.get(name) if isinstance(value, dict) else None
+    return value if isinstance(value, str) else ""
 
 
-def texts_of(members: Facts, *names: str) -> list[str]:
-    """Return the text of each of these members; an empty one where there is none.
+def texts_of(fields: Facts, *names: str) -> list[str]:
+    """Return the string value of each named field, or an empty string for a missing one.
 
-    For what a report has a hundred thousand times: it takes half as long as ``text`` for each.
+    Twice as fast as calling ``get_text`` for each field, which matters in large reports.
     """
-    said = map(members.get, names)
-    return [each if isinstance(each, str) else "" for each in said]
+    values = map(fields.get, names)
+    return [item if isinstance(item, str) else "" for item in values]
 
 
 def texts(value: Json) -> tuple[str, ...]:
-    """Return the texts of a list."""
-    return tuple(each for each in as_list(value) if isinstance(each, str))
+    """Return the strings in a list."""
+    return tuple(item for item in as_list(value) if isinstance(item, str))
 
 
 def path_tail(path: str) -> str:
-    """Return a relative path whole; of an absolute one the last two parts, to drop the checkout folder."""
+    """Normalize a path. An absolute path is cut to its last two parts to drop the checkout directory."""
     path = path.strip().replace("\\", "/")
     parts = [part for part in path.split("/") if part not in {"", "."}]
     is_absolute = path.startswith("/") or path[1:3] == ":/"
@@ -42,11 +42,11 @@ def path_tail(path: str) -> str:
 
 
 def number(value: Json) -> float | None:
-    """Return a number, also one that stands in a text; None for anything else."""
+    """Return a number or numeric string as a finite float, otherwise None."""
     if isinstance(value, bool) or not isinstance(value, str | int | float):
         return None
     try:
-        read = float(value)
+        parsed = float(value)
     except ValueError:
         return None
-    return read if abs(read) < float("inf") else None
+    return parsed if abs(parsed) < float("inf") else None

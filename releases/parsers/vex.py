@@ -1,4 +1,7 @@
-"""VEX: statements that a known flaw does not matter here. Whoever adds one needs a right of its own."""
+"""Parser for VEX documents, which state that a vulnerability does not affect a product.
+
+Because they suppress findings, uploading one requires its own permission.
+"""
 
 from collections.abc import Sequence
 from datetime import datetime
@@ -30,102 +33,109 @@ _LONGEST: Final = 300
 
 
 class Vex(Kind):
-    """Facts: statements, author, issued_at, excuses."""
+    """The `vex` evidence kind: Vulnerability Exploitability eXchange statements."""
 
     kind = "vex"
     version = "1"
-    title = "Excused vulnerabilities"
-    report = "statement about vulnerabilities (VEX)"
-    hint = "VEX: which known vulnerabilities do not matter, in OpenVEX, CSAF or CycloneDX"
+    title = "VEX statements"
+    report = "VEX document"
+    hint = "VEX: vulnerabilities that do not affect the artifact (OpenVEX, CSAF or CycloneDX)"
     facts = {
-        "statements": "how many",
-        "author": "who says so",
-        "issued_at": "when",
-        "excuses": "each statement",
+        "statements": "number of statements",
+        "author": "the document's author",
+        "issued_at": "the document's issue date",
+        "excuses": "the individual statements",
     }
     first_facts = ("statements", "author", "issued_at")
     predicate_types = ("https://openvex.dev/ns",)
-    columns = ("Vulnerability", "What is said of it")
+    columns = ("Vulnerability", "Statement")
     excuses_others = True
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether one of its formats begins so."""
         return are_excuses(look.document)
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return the statements; raise EvidenceRejected for any other report."""
         document = read_excuses(read_json_of_a_tool(stream, limit=min(limit, LARGEST)))
         if document is None:
             raise EvidenceRejected(
-                "The report is no VEX that is known: OpenVEX, CSAF 2, or CycloneDX with analyses only."
+                "The VEX format is not supported. Upload OpenVEX, CSAF 2, or a CycloneDX "
+                "document that contains only vulnerability analyses."
             )
         if len(document.excuses) > MOST_STATEMENTS:
             raise EvidenceRejected(
-                f"The report makes more than {MOST_STATEMENTS} statements. Send several, each with a name."
+                f"The document has more than {MOST_STATEMENTS} statements. Split it into several "
+                "reports and give each a name."
             )
         facts: dict[str, Json] = {
             "statements": len(document.excuses),
             "author": clip(document.author, _LONGEST),
             "issued_at": clip(document.issued_at, 40),
-            "excuses": [_listed(each, document.author) for each in document.excuses],
+            "excuses": [_listed(statement, document.author) for statement in document.excuses],
         }
         authors = (document.author,) if document.author else ()
         if not document.excuses:
             return Parsed(
-                EvidenceOutcome.INCONCLUSIVE, facts, "The report makes no statement.", tools=authors
+                EvidenceOutcome.INCONCLUSIVE,
+                facts,
+                "The document contains no statements.",
+                tools=authors,
             )
-        excused = sum(each.status in EXCUSING for each in document.excuses)
-        said = f"{excused} of {len(document.excuses)} statements excuse something"
-        by = f", by {clip(document.author, 100)}" if document.author else ""
-        return Parsed(EvidenceOutcome.PASS, facts, f"{said}{by}.", tools=authors)
+        suppressing_count = sum(statement.status in EXCUSING for statement in document.excuses)
+        summary = (
+            f"{suppressing_count} of {len(document.excuses)} statements suppress a vulnerability"
+        )
+        author_note = f" (author: {clip(document.author, 100)})" if document.author else ""
+        return Parsed(EvidenceOutcome.PASS, facts, f"{summary}{author_note}.", tools=authors)
 
     def speaks_of(self, facts: Facts) -> frozenset[str]:
-        """Return the vulnerabilities."""
+        """Return the vulnerability IDs."""
         statements = map(as_mapping, as_list(facts["excuses"]))
         return frozenset(str(statement["vulnerability"]).upper() for statement in statements)
 
     def is_newer(self, facts: Facts, other: Facts) -> bool:
-        """Return whether its latest statement was made after the other report's."""
-        own, others = _latest(facts), _latest(other)
-        return own is not None and others is not None and own > others
+        """Return whether the latest statement in `facts` is newer than the latest in `other`."""
+        latest, other_latest = _latest(facts), _latest(other)
+        return latest is not None and other_latest is not None and latest > other_latest
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
-        """Return all statements."""
         facts = summed(reports, ("statements",))
-        facts["excuses"] = [said for one in reports for said in as_list(one.facts["excuses"])]
+        facts["excuses"] = [
+            statement for report in reports for statement in as_list(report.facts["excuses"])
+        ]
         for name in ("author", "issued_at"):
-            facts[name] = ", ".join(dict.fromkeys(str(one.facts[name]) for one in reports))
+            facts[name] = ", ".join(dict.fromkeys(str(report.facts[name]) for report in reports))
         return [Parsed(worst(reports), facts, summaries(reports), name_of_all(reports))]
 
     def rows(self, facts: Facts) -> Sequence[Row]:
-        """Return each statement."""
         return [
             Row(
-                str(each["vulnerability"]),
-                f"{str(each['status']).replace('_', ' ')} in "
-                f"{each.get('component') or each.get('product') or 'everything'}: "
-                f"{str(each.get('justification') or 'no reason given').replace('_', ' ')}",
+                str(statement["vulnerability"]),
+                f"{str(statement['status']).replace('_', ' ')} in "
+                f"{statement.get('component') or statement.get('product') or 'all components'}: "
+                f"{str(statement.get('justification') or 'no reason given').replace('_', ' ')}",
             )
-            for each in map(as_mapping, as_list(facts["excuses"]))
+            for statement in map(as_mapping, as_list(facts["excuses"]))
         ]
 
 
 def _latest(facts: Facts) -> datetime | None:
-    instants = (stated_at(as_mapping(statement)) for statement in as_list(facts["excuses"]))
-    return max(filter(None, instants), default=None)
+    timestamps = (stated_at(as_mapping(statement)) for statement in as_list(facts["excuses"]))
+    return max(filter(None, timestamps), default=None)
 
 
-def _listed(excuse: Excuse, author: str) -> Json:
-    said = {
-        "vulnerability": excuse.vulnerability,
-        "status": excuse.status,
-        "product": excuse.product,
-        "component": excuse.component,
-        "justification": excuse.justification,
-        "said_at": excuse.said_at,
+def _listed(statement: Excuse, author: str) -> Json:
+    fields = {
+        "vulnerability": statement.vulnerability,
+        "status": statement.status,
+        "product": statement.product,
+        "component": statement.component,
+        "justification": statement.justification,
+        "said_at": statement.said_at,
         "author": author,
     }
-    shown: dict[str, Json] = {name: clip(value, _LONGEST) for name, value in said.items() if value}
-    shown.setdefault("vulnerability", "")
-    shown.setdefault("status", "")
-    return {**shown, "aliases": [clip(each, _LONGEST) for each in excuse.aliases[:20]]}
+    present: dict[str, Json] = {
+        name: clip(value, _LONGEST) for name, value in fields.items() if value
+    }
+    present.setdefault("vulnerability", "")
+    present.setdefault("status", "")
+    return {**present, "aliases": [clip(alias, _LONGEST) for alias in statement.aliases[:20]]}

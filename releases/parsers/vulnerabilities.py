@@ -1,4 +1,4 @@
-"""Known vulnerabilities: one set of facts, whichever scanner found them."""
+"""Parser for vulnerability reports. All scanners produce the same set of facts."""
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
@@ -40,53 +40,56 @@ _LONGEST: Final = 200
 
 
 class Vulnerabilities(Kind):
-    """Facts: critical, high, medium, low, unknown, total, fixable, suppressed, findings and more."""
+    """The `vulnerabilities` evidence kind: known vulnerabilities in packages, by severity."""
 
     kind = "vulnerabilities"
     version = "3"
-    title = "Known vulnerabilities"
-    report = "report about known vulnerabilities"
+    title = "Vulnerabilities"
+    report = "vulnerability report"
     hint = "Vulnerabilities: Trivy, Grype, OSV-Scanner, npm, pip-audit, Snyk and others"
     facts = {
-        "critical": "findings that are critical",
-        "high": "findings that are high",
-        "medium": "findings that are medium",
-        "low": "findings that are low",
-        "unknown": "findings that nobody graded",
-        "total": "all findings",
-        "fixable": "of each severity, those with a fixed version; absent where the format does not say",
-        "suppressed": "left out by the scanner's own rules",
-        "excused": "left out by VEX",
-        "packages": "packages that were looked at",
-        "known_exploited": "exploited today, where the scanner knows",
-        "highest_epss": "the highest EPSS, 0 to 1",
-        "highest_cvss": "the highest CVSS, 0 to 10",
-        "secrets": "passwords and keys in files, where the scanner looks for them",
-        "database_at": "how old the scanner's knowledge is",
-        "findings": "the worst 500",
-        "findings_left_out": "how many more there are",
+        "critical": "number of critical findings",
+        "high": "number of high-severity findings",
+        "medium": "number of medium-severity findings",
+        "low": "number of low-severity findings",
+        "unknown": "number of findings without a severity",
+        "total": "total number of findings",
+        "fixable": (
+            "number of findings with a fixed version, by severity; absent if the format has no "
+            "fix data"
+        ),
+        "suppressed": "number of findings ignored by the scanner's own rules",
+        "excused": "number of findings suppressed by VEX statements",
+        "packages": "number of scanned packages",
+        "known_exploited": "number of known exploited vulnerabilities, if the scanner reports them",
+        "highest_epss": "the highest EPSS score, 0 to 1",
+        "highest_cvss": "the highest CVSS score, 0 to 10",
+        "secrets": "number of secrets found in files, if the scanner looks for them",
+        "database_at": "date of the scanner's vulnerability database",
+        "findings": "the 500 most severe findings",
+        "findings_left_out": "number of findings beyond the 500 listed",
     }
     presets = (
         Preset(
             "no-critical-flaw",
-            "No critical vulnerability that is not excused",
+            "No critical vulnerabilities, unless suppressed by VEX",
             "evidence.critical == 0 && evidence.unknown == 0",
             more={"excused_by": "vex", "max_age_hours": 72},
         ),
         Preset(
             "no-fixable-flaw",
-            "No critical or high vulnerability that could be fixed",
+            "No fixable critical or high vulnerabilities",
             "evidence.fixable.critical == 0 && evidence.fixable.high == 0",
             more={"excused_by": "vex", "max_age_hours": 72},
         ),
         Preset(
             "no-secret",
-            "No password or key in a file",
+            "No secrets in files",
             "has(evidence.secrets) && evidence.secrets == 0",
         ),
         Preset(
             "nothing-exploited",
-            "Nothing that is exploited today",
+            "No known exploited vulnerabilities",
             "has(evidence.known_exploited) && evidence.known_exploited == 0",
             more={"excused_by": "vex", "max_age_hours": 72},
         ),
@@ -95,20 +98,19 @@ class Vulnerabilities(Kind):
         "https://in-toto.io/attestation/vulns/",
         "https://cosign.sigstore.dev/attestation/vuln/",
     )
-    columns = ("Vulnerability", "Where")
+    columns = ("Vulnerability", "Location")
     names_flaws = True
     first_facts = (*_COUNTED, "total", "suppressed", "packages")
     facts_for_rules = ("fixable",)
 
     def looks_like(self, look: Look) -> bool:
-        """Return whether one scanner knows it as its own."""
+        """Match a report that exactly one scanner reader recognizes, unless it is an SBOM."""
         if look.root:
             return dependency_check.NAMESPACE in look.namespace
         scanner = scanner_of(look.document)
         return scanner is not None and not (is_bom(look.document) and "components" in look.members)
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
-        """Return the findings in `stream`; raise EvidenceRejected for any other report."""
         document = read_document(
             stream,
             limit=min(limit, LARGEST),
@@ -117,20 +119,20 @@ class Vulnerabilities(Kind):
         )
         scanner = scanner_of(document)
         if scanner is None:
-            known = ", ".join(each.name for each in SCANNERS)
+            supported = ", ".join(scanner.name for scanner in SCANNERS)
             raise EvidenceRejected(
-                f"The report is of no scanner that is known. Known: {known}. Most others can write SARIF, "
-                "which is evidence of kind sarif."
+                f"The scanner's report format is not supported. Supported scanners: {supported}. "
+                "Most other scanners can write SARIF, which you can upload as kind sarif."
             )
         scan = scanner.read(document)
         if len(scan.findings) > MOST_FINDINGS:
             raise EvidenceRejected(f"The report has more than {MOST_FINDINGS:,} findings.")
         facts = _facts(scan)
-        outcome, said = _judged(scan, facts)
+        outcome, summary = _judged(scan, facts)
         return Parsed(
             outcome,
             facts,
-            said,
+            summary,
             scan.tool,
             about=scan.about,
             also=scan.also,
@@ -139,37 +141,37 @@ class Vulnerabilities(Kind):
         )
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
-        """Return the sum: what two scanners found of one flaw counts for both."""
+        """Add up the reports. A vulnerability found by two scanners counts twice."""
         facts = summed(reports, (*_COUNTED, "total", "excused"))
-        fixable = [Parsed(each.outcome, as_mapping(each.facts["fixable"]), "") for each in reports]
+        fixable = [
+            Parsed(report.outcome, as_mapping(report.facts["fixable"]), "") for report in reports
+        ]
         facts["fixable"] = summed_if_known(fixable, _COUNTED)
         facts |= summed_if_known(reports, ("suppressed", "known_exploited", "packages", "secrets"))
-        findings = [one for each in reports for one in as_list(each.facts["findings"])]
-        findings.sort(key=lambda one: _RANKS[str(as_mapping(one)["severity"])])
+        findings = [finding for report in reports for finding in as_list(report.facts["findings"])]
+        findings.sort(key=lambda finding: _RANKS[str(as_mapping(finding)["severity"])])
         facts["findings"] = findings[:_LISTED]
         return [Parsed(worst(reports), facts, summaries(reports), name_of_all(reports))]
 
     def rows(self, facts: Facts) -> Sequence[Row]:
-        """Return the worst findings."""
         return [
-            Row(str(each.get("id", "no id")), f"{each['severity']} in {_package(each)}")
-            for each in map(as_mapping, as_list(facts["findings"])[:_SHOWN])
+            Row(str(finding.get("id", "no id")), f"{finding['severity']} in {_package(finding)}")
+            for finding in map(as_mapping, as_list(facts["findings"])[:_SHOWN])
         ]
 
     def flaws(self, facts: Facts) -> Sequence[Flaw]:
-        """Return the vulnerabilities, the worst first."""
         return [
             Flaw(
-                str(each.get("id", "no id")),
-                str(each["severity"]),
-                str(each.get("package", "")),
-                _versions(each),
+                str(finding.get("id", "no id")),
+                str(finding["severity"]),
+                str(finding.get("package", "")),
+                _versions(finding),
             )
-            for each in map(as_mapping, as_list(facts["findings"]))
+            for finding in map(as_mapping, as_list(facts["findings"]))
         ]
 
     def remark(self, facts: Facts, names: Collection[str]) -> str:
-        """Say beside a rule that does not ask for it how many findings nobody graded."""
+        """Return the number of findings without a severity as a note, unless the gate reads it."""
         if not facts.get("unknown") or {"unknown", "total"} & set(names):
             return ""
         return f"{facts['unknown']} more have no severity."
@@ -177,8 +179,8 @@ class Vulnerabilities(Kind):
 
 def _facts(scan: Scan) -> dict[str, Json]:
     findings = _distinct(scan.findings)
-    counts = Counter(each.severity for each in findings)
-    fixable = Counter(each.severity for each in findings if each.fixed_in)
+    counts = Counter(finding.severity for finding in findings)
+    fixable = Counter(finding.severity for finding in findings if finding.fixed_in)
     facts: dict[str, Json] = {
         **{name: counts[name] for name in _COUNTED},
         "total": len(findings),
@@ -186,7 +188,7 @@ def _facts(scan: Scan) -> dict[str, Json]:
             name: fixable[name] for name in _COUNTED if scan.reports_fixes or not counts[name]
         },
         "excused": 0,
-        "findings": [_listed(each) for each in findings[:_LISTED]],
+        "findings": [_listed(finding) for finding in findings[:_LISTED]],
         "findings_left_out": max(0, len(findings) - _LISTED),
     }
     if scan.suppressed is not None:
@@ -194,14 +196,14 @@ def _facts(scan: Scan) -> dict[str, Json]:
     if scan.packages is not None:
         facts["packages"] = scan.packages
     if scan.tells_exploited:
-        facts["known_exploited"] = sum(each.is_exploited for each in findings)
+        facts["known_exploited"] = sum(finding.is_exploited for finding in findings)
     if scan.secrets is not None:
         facts["secrets"] = scan.secrets
     if scan.database_at:
         facts["database_at"] = clip(scan.database_at, 40)
     for name, values in (
-        ("highest_cvss", [each.score for each in findings if each.score is not None]),
-        ("highest_epss", [each.epss for each in findings if each.epss is not None]),
+        ("highest_cvss", [finding.score for finding in findings if finding.score is not None]),
+        ("highest_epss", [finding.epss for finding in findings if finding.epss is not None]),
     ):
         if values:
             facts[name] = max(values)
@@ -209,11 +211,11 @@ def _facts(scan: Scan) -> dict[str, Json]:
 
 
 def _distinct(findings: Iterable[Finding]) -> list[Finding]:
-    """Return each flaw of each package once, the worst first. Scanners list it once for every way to it."""
-    once: dict[tuple[str, str, str], Finding] = {}
-    for each in sorted(findings, key=_badness):
-        once.setdefault((each.id, each.package, each.version), each)
-    return list(once.values())
+    """Deduplicate findings and sort them by severity. Scanners list one per dependency path."""
+    unique: dict[tuple[str, str, str], Finding] = {}
+    for finding in sorted(findings, key=_badness):
+        unique.setdefault((finding.id, finding.package, finding.version), finding)
+    return list(unique.values())
 
 
 def _badness(finding: Finding) -> tuple[int, float]:
@@ -221,7 +223,7 @@ def _badness(finding: Finding) -> tuple[int, float]:
 
 
 def _listed(finding: Finding) -> dict[str, Json]:
-    said: dict[str, Json] = {
+    fields: dict[str, Json] = {
         "id": finding.id,
         "package": finding.package,
         "version": finding.version,
@@ -229,12 +231,12 @@ def _listed(finding: Finding) -> dict[str, Json]:
         "purl": finding.purl,
         "fixed_in": finding.fixed_in,
     }
-    shown: dict[str, Json] = {
-        name: clip(str(value), _LONGEST) for name, value in said.items() if value
+    present: dict[str, Json] = {
+        name: clip(str(value), _LONGEST) for name, value in fields.items() if value
     }
     if finding.is_exploited:
-        shown["known_exploited"] = True
-    return {**shown, "aliases": [clip(each, _LONGEST) for each in finding.aliases[:20]]}
+        present["known_exploited"] = True
+    return {**present, "aliases": [clip(alias, _LONGEST) for alias in finding.aliases[:20]]}
 
 
 def _package(finding: Facts) -> str:
@@ -243,13 +245,13 @@ def _package(finding: Facts) -> str:
 
 
 def _versions(finding: Facts) -> str:
-    there, mended = finding.get("version", ""), finding.get("fixed_in")
-    return f"{there}, fixed in {mended}".lstrip(", ") if mended else str(there)
+    installed, fixed_in = finding.get("version", ""), finding.get("fixed_in")
+    return f"{installed}, fixed in {fixed_in}".lstrip(", ") if fixed_in else str(installed)
 
 
 def _unlisted_severity(scan: Scan, facts: Facts) -> str | None:
-    """Return a severity in the scanner's totals that is worse than every finding it lists."""
-    declared = {severity_of(word) for word, count in scan.declared.items() if number(count)}
+    """Return a severity in the scanner's totals that is higher than that of every listed finding."""
+    declared = {severity_of(rating) for rating, count in scan.declared.items() if number(count)}
     for severity in SEVERITIES:
         if facts[severity]:
             break
@@ -269,8 +271,8 @@ def _judged(scan: Scan, facts: Facts) -> tuple[EvidenceOutcome, str]:
     if scan.nothing_measured:
         return EvidenceOutcome.INCONCLUSIVE, scan.nothing_measured
     counts = [f"{facts[name]} {name}" for name in _COUNTED if facts[name]]
-    said = f"{scan.tool} found {', '.join(counts) or 'no known vulnerability'}."
+    summary = f"{scan.tool} found {', '.join(counts) or 'no known vulnerabilities'}."
     if scan.secrets:
-        said += f" It found {scan.secrets} secret{'s'[: scan.secrets > 1]} in files too."
-    is_bad = facts["critical"] or facts["high"] or scan.secrets
-    return (EvidenceOutcome.FAIL if is_bad else EvidenceOutcome.PASS), said
+        summary += f" It also found {scan.secrets} secret{'s'[: scan.secrets > 1]} in files."
+    has_failed = facts["critical"] or facts["high"] or scan.secrets
+    return (EvidenceOutcome.FAIL if has_failed else EvidenceOutcome.PASS), summary

@@ -1,4 +1,4 @@
-"""Feeds XML to a target without building a tree; every way to be wrong becomes a sentence."""
+"""Streams XML events to a handler without building a tree. Errors become EvidenceRejected."""
 
 from collections.abc import Mapping
 from itertools import chain
@@ -26,13 +26,13 @@ _ENCODING: Final = frozenset(
     errors.codes[message]
     for message in (errors.XML_ERROR_UNKNOWN_ENCODING, errors.XML_ERROR_INCORRECT_ENCODING)
 )
-#: Encodings that a mark names, in the words of Expat.
+# Expat's name for each encoding that a byte order mark can indicate.
 _EXPATS: Final = {"utf-8-sig": "utf-8", "utf-16": "utf-16"}
-_FORBIDDEN: Final = "document types, entities and external references are not accepted"
+_FORBIDDEN: Final = "DOCTYPEs, entities and external references are not allowed"
 
 
 class XmlTarget(Protocol):
-    """What is told of every element, in document order; a tag is `name` or `namespace}name`."""
+    """Receives parser events in document order. A tag is `name` or `namespace}name`."""
 
     def start(self, tag: str, attributes: Mapping[str, str]) -> None: ...
 
@@ -44,58 +44,56 @@ class XmlTarget(Protocol):
 def feed_xml(
     stream: BinaryIO, target: XmlTarget, *, limit: int, names_document_type: bool = False
 ) -> None:
-    """Tell `target` what `stream` holds.
+    """Parse `stream` and send its events to `target`.
 
-    `names_document_type` is for formats whose writers put a document type before the report.
-
-    Raises EvidenceRejected for what is not well-formed XML, is larger than `limit` bytes, or has
-    a document type (and with it every entity bomb).
+    Set `allow_doctype` for formats that start with a harmless DOCTYPE. Raises EvidenceRejected if
+    the XML is malformed, exceeds `limit` bytes or has any other DOCTYPE, which rules out entity
+    expansion attacks.
     """
-    arriving = blocks(stream, limit=limit)
-    first = next(arriving)
+    remaining_blocks = blocks(stream, limit=limit)
+    first_block = next(remaining_blocks)
     if names_document_type:
-        first = without_document_type(first)
-    # A byte-order mark is believed before the declaration: PowerShell stores in UTF-16 what a tool had
-    # written, and declared, as UTF-8.
+        first_block = without_document_type(first_block)
+    # A byte order mark overrides the XML declaration, because PowerShell re-encodes redirected
+    # UTF-8 output as UTF-16.
     parser = DefusedXMLParser(
-        target=target, forbid_dtd=True, encoding=_EXPATS.get(encoding_marked(first))
+        target=target, forbid_dtd=True, encoding=_EXPATS.get(encoding_marked(first_block))
     )
-    # Expat tells the target itself. ElementTree's Python between them would take most of the time.
+    # Connect Expat to the target directly. ElementTree's Python layer would take most of the time.
     expat = parser.parser
     expat.ordered_attributes = False
     expat.StartElementHandler, expat.EndElementHandler = target.start, target.end
     try:
-        for block in chain([first], arriving):
+        for block in chain([first_block], remaining_blocks):
             parser.feed(block)
         parser.close()
     except ParseError as error:
         raise EvidenceRejected(_sentence(error)) from None
     except DefusedXmlException as error:
-        what = "a document type" if isinstance(error, DTDForbidden) else "an entity"
-        raise EvidenceRejected(f"The report declares {what}; {_FORBIDDEN}.") from None
+        declaration = "a DOCTYPE" if isinstance(error, DTDForbidden) else "an entity"
+        raise EvidenceRejected(f"The report declares {declaration}; {_FORBIDDEN}.") from None
     except (LookupError, ValueError):
-        # Expat hands unknown encodings to Python's codecs, which refuse them in these two ways.
+        # Expat passes unknown encodings to Python's codecs, which raise one of these.
         raise EvidenceRejected(_UNKNOWN_ENCODING) from None
 
 
 _UNKNOWN_ENCODING: Final = (
-    "The report's text is not in the encoding its XML declaration names, or that encoding is not"
-    " known; UTF-8 always works."
+    "The encoding in the report's XML declaration is unknown or does not match its content. Save "
+    "the report as UTF-8."
 )
 
 
 def _sentence(error: ParseError) -> str:
     line, column = error.position
-    where = f"line {line}, column {column + 1}"
+    position = f"line {line}, column {column + 1}"
     if error.code in _TRUNCATED:
-        return f"The report ends in the middle ({where}); it was cut off or is no XML."
+        return f"The report ends unexpectedly ({position}). It is truncated or is not XML."
     if error.code in _ENCODING:
         return _UNKNOWN_ENCODING
     if error.code == errors.codes[errors.XML_ERROR_INVALID_TOKEN]:
         return (
-            f"The report is not well-formed XML: {where} has a character or a byte that may not"
-            " stand there (a NUL, a control character, or text that is not in the declared"
-            " encoding)."
+            f"The report is not well-formed XML: {position} has an invalid character, such as a "
+            "NUL, a control character or a byte that is not in the declared encoding."
         )
-    message = errors.messages.get(error.code, "it cannot be read")
-    return f"The report is not well-formed XML: {message} ({where})."
+    message = errors.messages.get(error.code, "unknown error")
+    return f"The report is not well-formed XML: {message} ({position})."

@@ -1,4 +1,4 @@
-"""XML as elements in memory, for reports whose parts have to be looked at together."""
+"""Builds an in-memory XML tree, for reports that cannot be processed as a stream."""
 
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
@@ -13,10 +13,10 @@ MOST_ELEMENTS: Final = 2_000_000
 
 @dataclass(slots=True)
 class Element:
-    """One element; its name has no namespace.
+    """An XML element. Its name excludes the namespace.
 
     Attributes:
-        namespace: of the outermost element; empty for all others.
+        namespace: set only on the root element.
     """
 
     name: str
@@ -26,18 +26,18 @@ class Element:
     namespace: str = ""
 
     def each(self, name: str) -> Iterator["Element"]:
-        """Yield the children of that name."""
+        """Yield the children with the given name."""
         return (child for child in self.children if child.name == name)
 
     def first(self, *path: str) -> "Element":
-        """Return the first element at the end of a path; an empty one where there is none."""
-        found = self
+        """Return the first element at a path of names, or an empty element if there is none."""
+        element = self
         for name in path:
-            found = next(found.each(name), _NONE)
-        return found
+            element = next(element.each(name), _NONE)
+        return element
 
     def said(self, *path: str) -> str:
-        """Return the text of the first element at the end of a path; empty where there is none."""
+        """Return the text of the first element at a path of names, or an empty string."""
         return self.first(*path).text.strip()
 
 
@@ -47,44 +47,44 @@ _NONE: Final = Element("")
 class _Tree:
     def __init__(self, left_out: Collection[str]) -> None:
         self.top = Element("")
-        self._open = [self.top]
+        self._stack = [self.top]
         self._left_out = left_out
-        self._beside = 0
-        """How deep inside of something that is left out."""
-        self._seen = 0
+        self._skip_depth = 0
+        """Current depth inside a skipped element."""
+        self._element_count = 0
 
     def start(self, tag: str, attributes: Mapping[str, str]) -> None:
         namespace, _, name = tag.rpartition("}")
-        if self._beside or name in self._left_out:
-            self._beside += 1
+        if self._skip_depth or name in self._left_out:
+            self._skip_depth += 1
             return
-        self._seen += 1
-        if len(self._open) > _DEEPEST:
+        self._element_count += 1
+        if len(self._stack) > _DEEPEST:
             raise EvidenceRejected(f"The report is nested deeper than {_DEEPEST} levels.")
-        if self._seen > MOST_ELEMENTS:
+        if self._element_count > MOST_ELEMENTS:
             raise EvidenceRejected(f"The report has more than {MOST_ELEMENTS:,} elements.")
         element = Element(name, attributes)
-        if len(self._open) == 1:
+        if len(self._stack) == 1:
             element.namespace = namespace
-        self._open[-1].children.append(element)
-        self._open.append(element)
+        self._stack[-1].children.append(element)
+        self._stack.append(element)
 
     def end(self, tag: str) -> None:
-        if self._beside:
-            self._beside -= 1
+        if self._skip_depth:
+            self._skip_depth -= 1
         else:
-            self._open.pop()
+            self._stack.pop()
 
     def data(self, text: str) -> None:
-        if not self._beside and not text.isspace():
-            self._open[-1].text += text
+        if not self._skip_depth and not text.isspace():
+            self._stack[-1].text += text
 
 
 def read_tree(stream: BinaryIO, *, limit: int, left_out: Collection[str] = ()) -> Element:
-    """Return the outermost element; raise EvidenceRejected for what is no XML or too large.
+    """Return the root element. Raise EvidenceRejected if the XML is invalid or too large.
 
     Args:
-        left_out: names of elements that are skipped with all that is in them.
+        left_out: names of elements to skip, together with their contents.
     """
     tree = _Tree(left_out)
     feed_xml(stream, tree, limit=limit, names_document_type=True)

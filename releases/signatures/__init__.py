@@ -1,1 +1,1 @@
-"""Who signed a report, and what it is about: checked here, without asking anybody outside."""
+"""Offline verification of signed reports and attestations."""

@@ -1,4 +1,4 @@
-"""What is signed in a DSSE envelope, and by which keys (`secure-systems-lab/dsse`, protocol.md)."""
+"""Signature primitives for DSSE envelopes (`secure-systems-lab/dsse`, protocol.md)."""
 
 import base64
 import binascii
@@ -19,41 +19,41 @@ _WIDTHS: Final = {256: hashes.SHA256(), 384: hashes.SHA384(), 521: hashes.SHA512
 
 
 def from_base64(text: str) -> bytes:
-    """Return the bytes; both alphabets are in use, and padding may be missing."""
+    """Decode standard or URL-safe base64, with or without padding."""
     text = text.replace("-", "+").replace("_", "/")
     try:
         return base64.b64decode(text + "=" * (-len(text) % 4), validate=True)
     except (binascii.Error, ValueError):
-        raise NotVerified("A part of the signature is not base64.") from None
+        raise NotVerified("Part of the signature is not valid base64.") from None
 
 
 def what_is_signed(payload_type: str, payload: bytes) -> bytes:
-    """Return the bytes that the signature is over. It is never the JSON around them."""
+    """Return the DSSE pre-authentication encoding (PAE), which is what the signature covers."""
     name = payload_type.encode()
     return b"DSSEv1 %d %s %d %s" % (len(name), name, len(payload), payload)
 
 
 def key_in(pem: str) -> Key:
-    """Return a public key of a type that is accepted.
+    """Load a PEM public key.
 
     Raises:
-        NotVerified: it is none, or of another type.
+        SignatureVerificationError: the key is invalid or of an unsupported type.
     """
     try:
         key = load_pem_public_key(pem.encode())
     except (ValueError, TypeError, UnsupportedAlgorithm):
         raise NotVerified(
-            "This is no public key in PEM form (BEGIN PUBLIC KEY), as cosign.pub is."
+            "This is not a PEM public key. Expected text that starts with BEGIN PUBLIC KEY, like cosign.pub."
         ) from None
     if not _is_accepted(key):
         raise NotVerified(
-            "This type of key is not accepted: take ECDSA, Ed25519, or RSA with 2048 bits or more."
+            "This key type is not supported. Use ECDSA, Ed25519, or RSA with at least 2048 bits."
         )
     return key
 
 
 def holds(key: Key, signature: bytes, message: bytes) -> bool:
-    """Return whether the signature over the message is of that key."""
+    """Return whether `signature` is a valid signature of `message` by `key`."""
     try:
         if isinstance(key, ed25519.Ed25519PublicKey):
             key.verify(signature, message)
@@ -69,7 +69,7 @@ def holds(key: Key, signature: bytes, message: bytes) -> bool:
 
 
 def holds_over_sha256(key: Key, signature: bytes, digest: bytes) -> bool:
-    """Return whether the signature is over something with that SHA-256, which nobody has to send."""
+    """Return whether `signature` is valid for the content with this SHA-256 digest."""
     hashed = Prehashed(hashes.SHA256())
     try:
         if isinstance(key, ec.EllipticCurvePublicKey) and _is_accepted(key):

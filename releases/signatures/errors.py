@@ -1,5 +1,5 @@
-"""How a signature is refused."""
+"""The exception raised when signature verification fails."""
 
 
 class NotVerified(Exception):
-    """A signature that does not hold, or of nobody who is trusted. The message is a sentence."""
+    """A signature is invalid or not from a trusted signer. The message is shown to the user."""

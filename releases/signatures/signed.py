@@ -1,4 +1,4 @@
-"""Signed files: in-toto statements in DSSE envelopes and Sigstore bundles, one in a file or one on each line.
+"""Reads in-toto statements from DSSE envelopes and Sigstore bundles, as JSON or JSON Lines.
 
 Sources: `in-toto/attestation` spec/v1, `sigstore/protobuf-specs` sigstore_bundle.proto.
 """
@@ -28,18 +28,18 @@ _BUNDLE: Final = "application/vnd.dev.sigstore.bundle"
 _MARKS: Final = (b'"payloadType"', b'"messageSignature"', b'"predicateType"', b'"base64Signature"')
 _SHA256: Final = 64
 _SIGNATURE: Final = "https://sigstore.dev/cosign/sign/v1"
-"""A signature that says nothing else, as cosign 3 puts it into a statement."""
+"""The predicate type that cosign 3 uses for a plain signature."""
 
 
 @dataclass(frozen=True, slots=True)
 class Signed:
-    """A statement about something, and the signatures over it.
+    """An in-toto statement and its signatures.
 
     Attributes:
-        about: digests of what it is about.
-        payload: the very bytes that were signed; empty where the thing itself was signed.
-        signatures: none for a statement that nobody signed.
-        material: certificate, log entries and time stamps of a Sigstore bundle.
+        about: digests of the statement's subjects.
+        payload: the exact signed bytes; empty if the artifact itself was signed.
+        signatures: empty for an unsigned statement.
+        material: the certificate, transparency log entries and timestamps of a Sigstore bundle.
     """
 
     about: tuple[str, ...]
@@ -52,20 +52,20 @@ class Signed:
 
 
 def signed_in(stream: BinaryIO) -> list[Signed]:
-    """Return the statements in a file; none if it is a report as it is. The stream is rewound.
+    """Return the attestations in a file, or an empty list for a plain report. Rewinds the stream.
 
     Raises:
-        EvidenceRejected: it is signed, but in a form that cannot be read.
+        EvidenceRejected: the file is an attestation but is malformed or unsupported.
     """
     stream.seek(0)
-    found = _may_be_signed(stream)
+    may_be_signed = _may_be_signed(stream)
     stream.seek(0)
-    if not found:
+    if not may_be_signed:
         return []
     try:
         document = read_document(stream, limit=LARGEST)
     except EvidenceRejected:
-        return []  # whoever reads it as a report has the better sentence
+        return []  # the report's parser gives a more specific error
     finally:
         stream.seek(0)
     documents = document if isinstance(document, list) else [document]
@@ -74,38 +74,38 @@ def signed_in(stream: BinaryIO) -> list[Signed]:
     if len(documents) > MOST_ENVELOPES:
         raise EvidenceRejected(f"The file has more than {MOST_ENVELOPES} attestations.")
     try:
-        return [_read(as_mapping(each)) for each in documents]
+        return [_read(as_mapping(document)) for document in documents]
     except NotVerified as error:
         raise EvidenceRejected(str(error)) from None
 
 
 def _may_be_signed(stream: BinaryIO) -> bool:
-    """Look for the names that only such files have; most reports are not read twice."""
+    """Scan for keys that only attestations have, so that most reports are not parsed twice."""
     tail = b""
-    read = 0
-    while (block := stream.read(1024 * 1024)) and read <= LARGEST:
-        read += len(block)
+    bytes_read = 0
+    while (block := stream.read(1024 * 1024)) and bytes_read <= LARGEST:
+        bytes_read += len(block)
         if not tail and not block.lstrip(b"\xef\xbb\xbf \t\r\n").startswith((b"{", b"[")):
             return False
-        if any(mark in tail + block for mark in _MARKS):
+        if any(key in tail + block for key in _MARKS):
             return True
         tail = block[-32:]
     return False
 
 
 def _is_signed(document: Json) -> bool:
-    members = as_mapping(document)
+    fields = as_mapping(document)
     return (
-        "payloadType" in members
-        or "verificationMaterial" in members
-        or "base64Signature" in members
-        or text(members, "_type") in _TYPES
+        "payloadType" in fields
+        or "verificationMaterial" in fields
+        or "base64Signature" in fields
+        or text(fields, "_type") in _TYPES
     )
 
 
 def _read(document: Facts) -> Signed:
     if "base64Signature" in document:
-        raise NotVerified("This is a bundle of an old cosign: sign with --new-bundle-format.")
+        raise NotVerified("This is a legacy cosign bundle. Sign again with --new-bundle-format.")
     if "_type" in document:
         return _stated(json.dumps(document).encode(), STATEMENT, (), {})
     material: Facts = {}
@@ -113,45 +113,49 @@ def _read(document: Facts) -> Signed:
     if "verificationMaterial" in document:
         if not text(document, "mediaType").startswith(_BUNDLE):
             raise NotVerified(
-                "The file looks like a Sigstore bundle, but its mediaType is another."
+                "The file looks like a Sigstore bundle but has an unsupported mediaType."
             )
         material = as_mapping(document["verificationMaterial"])
         envelope = as_mapping(document.get("dsseEnvelope"))
         if not envelope:
             return _thing(as_mapping(document.get("messageSignature")), material)
     signatures = tuple(
-        from_base64(text(each, "sig")) for each in objects(envelope.get("signatures"))
+        from_base64(text(entry, "sig")) for entry in objects(envelope.get("signatures"))
     )
     if material and len(signatures) != 1:
-        raise NotVerified("A Sigstore bundle has exactly one signature.")
+        raise NotVerified("A Sigstore bundle must have exactly one signature.")
     payload = from_base64(text(envelope, "payload"))
     return _stated(payload, text(envelope, "payloadType"), signatures, material)
 
 
 def _thing(message: Facts, material: Facts) -> Signed:
-    """Return what is known of a signature over a thing itself, as `cosign sign-blob` makes it."""
+    """Parse a signature over an artifact itself, as created by `cosign sign-blob`."""
     digest = as_mapping(message.get("messageDigest"))
     if digest.get("algorithm") != "SHA2_256":
-        raise NotVerified("The bundle does not say the SHA-256 of what was signed.")
-    about = f"sha256:{from_base64(text(digest, 'digest')).hex()}"
-    statement: Facts = {"predicateType": _SIGNATURE, "subject": [about]}
+        raise NotVerified("The bundle does not contain the SHA-256 digest of the signed artifact.")
+    subject_digest = f"sha256:{from_base64(text(digest, 'digest')).hex()}"
+    statement: Facts = {"predicateType": _SIGNATURE, "subject": [subject_digest]}
     signature = from_base64(text(message, "signature"))
-    return Signed((about,), _SIGNATURE, statement, signatures=(signature,), material=material)
+    return Signed(
+        (subject_digest,), _SIGNATURE, statement, signatures=(signature,), material=material
+    )
 
 
 def _stated(
     payload: bytes, payload_type: str, signatures: tuple[bytes, ...], material: Facts
 ) -> Signed:
     if payload_type != STATEMENT:
-        raise NotVerified(f"The envelope holds {payload_type[:80]!r}, and no in-toto statement.")
+        raise NotVerified(
+            f"The envelope's payload type is {payload_type[:80]!r}. Expected an in-toto statement."
+        )
     try:
         statement = as_mapping(read_json_of_a_tool(BytesIO(payload), limit=LARGEST))
-    except EvidenceRejected as refusal:
-        raise NotVerified(f"What is signed cannot be read. {refusal.sentence}") from None
+    except EvidenceRejected as error:
+        raise NotVerified(f"The signed payload cannot be parsed. {error.sentence}") from None
     if text(statement, "_type") not in _TYPES:
-        raise NotVerified("What is signed is no in-toto statement.")
+        raise NotVerified("The signed payload is not an in-toto statement.")
     if len(as_list(statement.get("subject"))) > MOST_SUBJECTS:
-        raise NotVerified(f"The attestation is about more than {MOST_SUBJECTS:,} things.")
+        raise NotVerified(f"The attestation has more than {MOST_SUBJECTS:,} subjects.")
     return Signed(
         tuple(_digests(statement)),
         text(statement, "predicateType"),
@@ -164,7 +168,7 @@ def _stated(
 
 
 def _digests(statement: Facts) -> Iterator[str]:
-    """Yield the SHA-256 of every subject. Names prove nothing, and MD5 and SHA-1 even less."""
+    """Yield each subject's SHA-256 digest. Names, MD5 and SHA-1 are not trusted."""
     for subject in objects(statement.get("subject")):
         value = text(subject, "digest", "sha256").lower()
         if len(value) == _SHA256:
@@ -172,15 +176,16 @@ def _digests(statement: Facts) -> Iterator[str]:
 
 
 def report_in(signed: Signed) -> bytes:
-    """Return the report that was signed.
+    """Return the report contained in an attestation.
 
-    `cosign attest --type custom` wraps a file as text, `--type vuln` what a scanner wrote in more about it.
+    `cosign attest --type custom` wraps a file as a string, and `--type vuln` wraps the scanner's
+    output in metadata.
     """
     predicate = signed.statement.get("predicate")
-    members = as_mapping(predicate)
-    if isinstance(data := members.get("Data"), str):
+    fields = as_mapping(predicate)
+    if isinstance(data := fields.get("Data"), str):
         return data.encode()
-    result = as_mapping(members.get("scanner")).get("result")
+    result = as_mapping(fields.get("scanner")).get("result")
     if isinstance(result, Mapping):
         predicate = result
     return json.dumps(predicate).encode()

@@ -1,4 +1,4 @@
-"""Whom a project trusts, and who of them signed a report."""
+"""Matches a report's signatures against a project's trusted signers."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
@@ -13,12 +13,12 @@ from releases.signatures.sigstore import verify
 
 @dataclass(frozen=True, slots=True)
 class Trust:
-    """A key, or an identity under a trusted root.
+    """A trusted signer: either a public key or a certificate identity under a trusted root.
 
     Attributes:
-        public_key: PEM; empty for an identity.
-        identity: the certificate's name; `*` may stand in its ref, behind the `@`.
-        repository: its address or its id, where the certificate has to name it.
+        public_key: the key in PEM format; empty for an identity.
+        identity: the certificate's subject alternative name. The ref after `@` can contain `*`.
+        repository: if set, the repository URL or ID that the certificate must contain.
     """
 
     name: str
@@ -31,12 +31,12 @@ class Trust:
 
 @dataclass(frozen=True, slots=True)
 class Signer:
-    """Who signed, as far as that was checked.
+    """The signer of a verified signature.
 
     Attributes:
-        trust: the name that the project gave them.
-        at: when, in RFC 3339; empty for a key, which nobody asks for the time.
-        claims: what the certificate says of the pipeline.
+        trust: the name of the project's matching trusted signer.
+        at: the signing time in RFC 3339 format; empty for key-based signatures.
+        claims: the certificate's claims about the pipeline.
     """
 
     trust: str
@@ -46,7 +46,7 @@ class Signer:
     claims: Mapping[str, str] = field(default_factory=dict)
 
     def listed(self) -> dict[str, str]:
-        """Return it as gates read it."""
+        """Return the signer as facts for gates."""
         return {
             "trust": self.trust,
             "identity": self.identity,
@@ -56,15 +56,15 @@ class Signer:
 
 
 def signers_of(signed: Signed, trusts: Iterable[Trust]) -> list[Signer]:
-    """Return everybody of these who signed; nobody where there is no signature, or nobody is trusted yet.
+    """Return the trusted signers that signed; empty if unsigned or if no signers are configured.
 
     Raises:
-        NotVerified: it is signed, and by nobody who is trusted.
+        SignatureVerificationError: the statement is signed, but not by a trusted signer.
     """
     trusts = list(trusts)
     if not signed.signatures or not trusts:
         return []
-    found: list[Signer] = []
+    signers: list[Signer] = []
     reasons: dict[str, None] = {}
     for trust in trusts:
         try:
@@ -72,45 +72,50 @@ def signers_of(signed: Signed, trusts: Iterable[Trust]) -> list[Signer]:
         except NotVerified as reason:
             reasons[str(reason)] = None
         else:
-            found.append(signer)
-    if not found:
-        raise NotVerified(f"Nobody whom the project trusts signed this. {' '.join(reasons)}")
-    return found
+            signers.append(signer)
+    if not signers:
+        raise NotVerified(
+            f"The file is not signed by any of the project's trusted signers. {' '.join(reasons)}"
+        )
+    return signers
 
 
 def _by_key(signed: Signed, trust: Trust) -> Signer:
     key = key_in(trust.public_key)
     if signed.payload:
         message = what_is_signed(signed.payload_type, signed.payload)
-        if any(holds(key, each, message) for each in signed.signatures):
+        if any(holds(key, signature, message) for signature in signed.signatures):
             return Signer(trust.name)
     else:
         digest = bytes.fromhex(signed.about[0].removeprefix("sha256:"))
-        if any(holds_over_sha256(key, each, digest) for each in signed.signatures):
+        if any(holds_over_sha256(key, signature, digest) for signature in signed.signatures):
             return Signer(trust.name)
-    raise NotVerified(f"The signature is not of the key {trust.name}.")
+    raise NotVerified(f"The signature does not match the key {trust.name}.")
 
 
 def _by_identity(signed: Signed, trust: Trust) -> Signer:
     if not signed.material:
-        raise NotVerified(f"It has no certificate, as {trust.name} needs one.")
+        raise NotVerified(f"The signature has no certificate, which {trust.name} requires.")
     claims, at = verify(signed, trust.root)
     issuer, identity = claims.get("issuer", ""), claims["identity"]
     if issuer != trust.issuer or not _fits(identity, trust.identity):
         raise NotVerified(
-            f"It was signed by {identity or 'nobody by name'}, who is not {trust.name}."
+            f"The signer {identity or '(no identity)'} does not match the issuer and identity of "
+            f"{trust.name}."
         )
     if trust.repository and trust.repository not in {
         claims.get("repository"),
         claims.get("repository_id"),
     }:
-        built = claims.get("repository", "no repository")
-        raise NotVerified(f"It was signed for {built}, which is not that of {trust.name}.")
+        repository = claims.get("repository", "an unspecified repository")
+        raise NotVerified(
+            f"The certificate was issued for {repository}, which is not the repository of {trust.name}."
+        )
     return Signer(trust.name, identity, issuer, f"{at:%Y-%m-%dT%H:%M:%SZ}", claims)
 
 
-def _fits(identity: str, wanted: str) -> bool:
-    """Return whether a name is the one wanted; only its ref may have a pattern."""
+def _fits(identity: str, pattern: str) -> bool:
+    """Return whether an identity matches the pattern. Only the ref can contain wildcards."""
     name, at, ref = identity.partition("@")
-    wanted_name, wanted_at, wanted_ref = wanted.partition("@")
-    return name == wanted_name and at == wanted_at and fnmatchcase(ref, wanted_ref)
+    pattern_name, pattern_at, pattern_ref = pattern.partition("@")
+    return name == pattern_name and at == pattern_at and fnmatchcase(ref, pattern_ref)

@@ -274,7 +274,7 @@ def test_two_scanners_count_together():
 
 def test_no_report_is_known_to_two_scanners():
     for report in ONE_CRITICAL.values():
-        assert sum(each.recognises(report) for each in SCANNERS) == 1
+        assert sum(each.recognizes(report) for each in SCANNERS) == 1
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""Software bills of materials: one file for each form, listed here."""
+"""Readers for software bill of materials (SBOM) formats, one module per format."""
 
 from typing import Final
 
@@ -10,11 +10,11 @@ _FORMS: Final = (cyclonedx, spdx, spdx_3, syft)
 
 
 def is_bom(document: Json) -> bool:
-    """Return whether one of the forms knows it."""
-    return any(form.recognises(document) for form in _FORMS)
+    """Return whether the document is in a supported SBOM format."""
+    return any(reader.recognizes(document) for reader in _FORMS)
 
 
 def read_bom(document: Json) -> Bom | None:
-    """Return what is in the document; None where no form knows it."""
-    form = next((each for each in _FORMS if each.recognises(document)), None)
-    return form.read(document) if form else None
+    """Parse the document as an SBOM, or return None if its format is not supported."""
+    reader = next((reader for reader in _FORMS if reader.recognizes(document)), None)
+    return reader.read(document) if reader else None

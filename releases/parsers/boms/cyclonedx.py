@@ -1,4 +1,4 @@
-"""CycloneDX 1.2 to 1.7, in JSON and in XML (`schema/bom-1.*.schema.json`, `bom-1.*.xsd`)."""
+"""Reader for CycloneDX 1.2 to 1.7 in JSON and XML (`schema/bom-1.*.schema.json`, `bom-1.*.xsd`)."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -15,34 +15,34 @@ _DEEPEST: Final = 32
 NAMESPACE: Final = "http://cyclonedx.org/schema/bom/"
 
 
-def recognises(document: Json) -> bool:
-    """Return whether it is a BOM, with components or without."""
+def recognizes(document: Json) -> bool:
+    """Return whether the document is a CycloneDX BOM, with or without components."""
     return as_mapping(document).get("bomFormat") == "CycloneDX"
 
 
 def read(document: Json) -> Bom:
-    """Return what is in the BOM, without the software that it describes and without files."""
-    members = as_mapping(document)
-    described = as_mapping(as_mapping(members.get("metadata")).get("component"))
-    every = [*components_of(members), *components_of(described)]
-    listed = [each for each in every if each.get("type") != "file"]
-    delivered = [each for each in listed if each.get("scope") != "excluded"]
+    """Parse the BOM, excluding the root component and components of type `file`."""
+    bom = as_mapping(document)
+    root_component = as_mapping(as_mapping(bom.get("metadata")).get("component"))
+    all_components = [*components_of(bom), *components_of(root_component)]
+    non_files = [entry for entry in all_components if entry.get("type") != "file"]
+    delivered = [entry for entry in non_files if entry.get("scope") != "excluded"]
     return Bom(
         "cyclonedx",
-        text(members, "specVersion"),
-        [_component(each) for each in delivered],
-        sum(len(as_list(each.get("dependsOn"))) for each in objects(members.get("dependencies"))),
-        len(listed) - len(delivered),
-        len(as_list(members.get("vulnerabilities"))),
-        text(described, "name"),
-        digest_in_purl(text(described, "purl"))
-        or digests_in([f"@{text(described, 'version')}", text(described, "name")]),
+        text(bom, "specVersion"),
+        [_component(entry) for entry in delivered],
+        sum(len(as_list(entry.get("dependsOn"))) for entry in objects(bom.get("dependencies"))),
+        len(non_files) - len(delivered),
+        len(as_list(bom.get("vulnerabilities"))),
+        text(root_component, "name"),
+        digest_in_purl(text(root_component, "purl"))
+        or digests_in([f"@{text(root_component, 'version')}", text(root_component, "name")]),
     )
 
 
-def components_of(of: Facts, levels: int = _DEEPEST) -> Iterator[Facts]:
-    """Yield its components, and theirs."""
-    for component in objects(of.get("components")) if levels else ():
+def components_of(parent: Facts, levels: int = _DEEPEST) -> Iterator[Facts]:
+    """Yield the components of a BOM or component, including nested ones."""
+    for component in objects(parent.get("components")) if levels else ():
         yield component
         if "components" in component:
             yield from components_of(component, levels - 1)
@@ -62,16 +62,18 @@ def _component(component: Facts) -> Component:
 
 
 def _licenses(component: Facts) -> Iterator[str]:
-    for each in objects(component.get("licenses")):
-        said = (
-            text(each, "expression") or text(each, "license", "id") or text(each, "license", "name")
+    for entry in objects(component.get("licenses")):
+        license_text = (
+            text(entry, "expression")
+            or text(entry, "license", "id")
+            or text(entry, "license", "name")
         )
-        if said:
-            yield said
+        if license_text:
+            yield license_text
 
 
 def from_xml(root: Element) -> Json:
-    """Return the same document as its JSON, as far as it is read here."""
+    """Convert the XML form to the JSON form. Only the fields that Gatehouse reads are converted."""
     metadata = root.first("metadata")
     return {
         "bomFormat": "CycloneDX",
@@ -80,10 +82,10 @@ def from_xml(root: Element) -> Json:
         "components": _components_in_xml(root),
         "dependencies": [
             {
-                "ref": each.attributes.get("ref", ""),
-                "dependsOn": [one.name for one in each.children],
+                "ref": dependency.attributes.get("ref", ""),
+                "dependsOn": [child.name for child in dependency.children],
             }
-            for each in root.first("dependencies").children
+            for dependency in root.first("dependencies").children
         ],
         "vulnerabilities": [
             *map(_flaw, root.first("vulnerabilities").children),
@@ -92,56 +94,60 @@ def from_xml(root: Element) -> Json:
     }
 
 
-def _components_in_xml(of: Element, levels: int = _DEEPEST) -> list[Json]:
+def _components_in_xml(parent: Element, levels: int = _DEEPEST) -> list[Json]:
     if not levels:
         return []
-    return [_component_in_xml(each, levels) for each in of.first("components").each("component")]
+    return [
+        _component_in_xml(child, levels) for child in parent.first("components").each("component")
+    ]
 
 
 def _component_in_xml(component: Element, levels: int = _DEEPEST) -> dict[str, Json]:
     names = ("group", "name", "version", "purl", "scope", "publisher")
-    stated = component.first("licenses").children
+    license_elements = component.first("licenses").children
     return {
         **{name: component.said(name) for name in names},
         "type": component.attributes.get("type", ""),
         "bom-ref": component.attributes.get("bom-ref", ""),
         "supplier": component.said("supplier", "name"),
         "licenses": [
-            {"expression": each.text.strip()}
-            if each.name == "expression"
-            else {"license": {"id": each.said("id"), "name": each.said("name")}}
-            for each in stated
+            {"expression": element.text.strip()}
+            if element.name == "expression"
+            else {"license": {"id": element.said("id"), "name": element.said("name")}}
+            for element in license_elements
         ],
         "components": _components_in_xml(component, levels - 1),
     }
 
 
 def _flaws_beside(components: Element, levels: int) -> Iterator[Json]:
-    """Yield the flaws that stand in each component, as the extension for version 1.2 had it."""
+    """Yield the vulnerabilities nested in components, as the extension for CycloneDX 1.2 lists them."""
     for component in components.children if levels else ():
         yield from map(_flaw, component.first("vulnerabilities").children)
         yield from _flaws_beside(component.first("components"), levels - 1)
 
 
-def _flaw(flaw: Element) -> Json:
-    affected = [each.said("ref") for each in flaw.first("affects").children]
-    if "ref" in flaw.attributes:
-        affected.append(flaw.attributes["ref"])
+def _flaw(vulnerability: Element) -> Json:
+    affected = [target.said("ref") for target in vulnerability.first("affects").children]
+    if "ref" in vulnerability.attributes:
+        affected.append(vulnerability.attributes["ref"])
     return {
-        "id": flaw.said("id"),
+        "id": vulnerability.said("id"),
         "ratings": [
             {
-                "severity": each.said("severity"),
-                "score": each.said("score") or each.said("score", "base"),
-                "method": each.said("method"),
+                "severity": rating.said("severity"),
+                "score": rating.said("score") or rating.said("score", "base"),
+                "method": rating.said("method"),
             }
-            for each in flaw.first("ratings").children
+            for rating in vulnerability.first("ratings").children
         ],
-        "affects": [{"ref": each} for each in affected],
-        "references": [{"id": each.said("id")} for each in flaw.first("references").children],
+        "affects": [{"ref": ref} for ref in affected],
+        "references": [
+            {"id": reference.said("id")} for reference in vulnerability.first("references").children
+        ],
         "analysis": {
-            "state": flaw.said("analysis", "state"),
-            "justification": flaw.said("analysis", "justification"),
-            "detail": flaw.said("analysis", "detail"),
+            "state": vulnerability.said("analysis", "state"),
+            "justification": vulnerability.said("analysis", "justification"),
+            "detail": vulnerability.said("analysis", "detail"),
         },
     }

@@ -1,4 +1,4 @@
-"""What a software bill of materials comes down to, whoever wrote it."""
+"""Format-independent representation of a software bill of materials."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -6,10 +6,10 @@ from typing import NamedTuple
 
 
 class Component(NamedTuple):
-    """Something that is in the software.
+    """A package or library listed in an SBOM.
 
     Attributes:
-        licenses: as stated, each an SPDX expression or a free text; all of them hold together.
+        licenses: SPDX expressions or free text, as the SBOM states them. All of them apply.
     """
 
     name: str
@@ -20,20 +20,21 @@ class Component(NamedTuple):
 
     @property
     def label(self) -> str:
-        """What tells it from others."""
+        """The component's unique identifier: its package URL, or else its name and version."""
         return self.purl or (f"{self.name}@{self.version}" if self.version else self.name)
 
 
 @dataclass(slots=True)
 class Bom:
-    """One document.
+    """A parsed SBOM.
 
     Attributes:
         format: cyclonedx, spdx or syft.
-        dependencies: how many times one component is said to need another; 0 for a flat list.
-        excluded: components that are not delivered, such as build tools; in none of the others.
-        vulnerabilities: how many are listed beside the components.
-        about: digests of the image that it describes.
+        dependencies: number of dependency relationships; 0 for a flat list.
+        excluded: number of components that are not shipped, such as build tools. No other field
+            counts them.
+        vulnerabilities: number of vulnerabilities that the SBOM lists.
+        about: digests of the image that the SBOM describes.
     """
 
     format: str

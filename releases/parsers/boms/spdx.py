@@ -1,4 +1,4 @@
-"""SPDX 2.2 and 2.3 in JSON (`schemas/spdx-schema.json`), also as GitHub's export wraps it."""
+"""Reader for SPDX 2.2 and 2.3 JSON (`schemas/spdx-schema.json`), including GitHub's wrapped export."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -14,39 +14,44 @@ _NOTHING: Final = frozenset({"", "NOASSERTION", "NONE"})
 _NEEDS: Final = frozenset({"DEPENDS_ON", "DEPENDENCY_OF", "CONTAINS"})
 
 
-def recognises(document: Json) -> bool:
-    """Return whether it says that it is SPDX 2."""
+def recognizes(document: Json) -> bool:
+    """Return whether the document declares SPDX version 2."""
     return text(_document(document), "spdxVersion").startswith("SPDX-2")
 
 
 def read(document: Json) -> Bom:
-    """Return what is in the document, without what it describes."""
-    members = _document(document)
-    packages = list(objects(members.get("packages")))
-    relations = list(objects(members.get("relationships")))
-    described = set(texts(members.get("documentDescribes")))
+    """Parse the document, excluding the root package."""
+    fields = _document(document)
+    packages = list(objects(fields.get("packages")))
+    relations = list(objects(fields.get("relationships")))
+    described = set(texts(fields.get("documentDescribes")))
     described |= {
-        text(each, "relatedSpdxElement")
-        for each in relations
-        if each.get("relationshipType") == "DESCRIBES"
+        text(relation, "relatedSpdxElement")
+        for relation in relations
+        if relation.get("relationshipType") == "DESCRIBES"
     }
-    about = [each for each in packages if text(each, "SPDXID") in described]
-    # A document may describe every package that it lists; then none of them is the whole.
-    inside = [each for each in packages if each not in about] if len(about) == 1 else packages
-    whole = about[0] if len(about) == 1 else {}
+    described_packages = [package for package in packages if text(package, "SPDXID") in described]
+    # A document can describe all of its packages, in which case there is no root package.
+    components = (
+        [package for package in packages if package not in described_packages]
+        if len(described_packages) == 1
+        else packages
+    )
+    root_package = described_packages[0] if len(described_packages) == 1 else {}
     return Bom(
         "spdx",
-        text(members, "spdxVersion").removeprefix("SPDX-"),
-        [_component(each) for each in inside],
-        sum(text(each, "relationshipType") in _NEEDS for each in relations),
-        name=text(whole, "name") or text(members, "name"),
-        about=digest_in_purl(_purl(whole)) or digests_in([f"@{text(whole, 'versionInfo')}"]),
+        text(fields, "spdxVersion").removeprefix("SPDX-"),
+        [_component(package) for package in components],
+        sum(text(relation, "relationshipType") in _NEEDS for relation in relations),
+        name=text(root_package, "name") or text(fields, "name"),
+        about=digest_in_purl(_purl(root_package))
+        or digests_in([f"@{text(root_package, 'versionInfo')}"]),
     )
 
 
 def _document(document: Json) -> Facts:
-    members = as_mapping(document)
-    return as_mapping(members.get("sbom")) or members
+    fields = as_mapping(document)
+    return as_mapping(fields.get("sbom")) or fields
 
 
 def _component(package: Facts) -> Component:
@@ -61,19 +66,19 @@ def _component(package: Facts) -> Component:
 
 
 def _licenses(package: Facts) -> Iterator[str]:
-    """Yield what was concluded, else what was declared: Syft writes the truth into the second."""
-    for said in texts_of(package, "licenseConcluded", "licenseDeclared"):
-        if said not in _NOTHING:
-            yield said
+    """Yield the concluded license, or else the declared one, which is the field Syft fills in."""
+    for license_text in texts_of(package, "licenseConcluded", "licenseDeclared"):
+        if license_text not in _NOTHING:
+            yield license_text
             return
 
 
 def _purl(package: Facts) -> str:
     return next(
         (
-            text(each, "referenceLocator")
-            for each in objects(as_list(package.get("externalRefs")))
-            if each.get("referenceType") == "purl"
+            text(reference, "referenceLocator")
+            for reference in objects(as_list(package.get("externalRefs")))
+            if reference.get("referenceType") == "purl"
         ),
         "",
     )

@@ -1,4 +1,4 @@
-"""SPDX 3.0 in JSON-LD. With SPDX's own context the names are fixed, so that nothing has to be resolved."""
+"""Reader for SPDX 3.0 JSON-LD. The standard context fixes all names, so none need to be resolved."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -17,67 +17,75 @@ _LICENSES: Final = "https://spdx.org/licenses/"
 _PACKAGES: Final = frozenset({"software_Package", "ai_AIPackage", "dataset_DatasetPackage"})
 
 
-def recognises(document: Json) -> bool:
-    """Return whether it has a graph and names SPDX in its context."""
-    members = as_mapping(document)
-    return "@graph" in members and "spdx" in str(members.get("@context"))
+def recognizes(document: Json) -> bool:
+    """Return whether the document has a graph and an SPDX context."""
+    fields = as_mapping(document)
+    return "@graph" in fields and "spdx" in str(fields.get("@context"))
 
 
 def read(document: Json) -> Bom:
-    """Return what is in the graph, without what it describes."""
-    members = as_mapping(document)
-    if not text(members, "@context").startswith(_CONTEXT):
+    """Parse the graph, excluding the root package."""
+    fields = as_mapping(document)
+    if not text(fields, "@context").startswith(_CONTEXT):
         raise EvidenceRejected(
-            "The document has another @context than SPDX's own, so that its names could mean anything."
+            "The document uses a custom @context. Export it with the standard SPDX 3 context."
         )
-    elements = list(objects(members.get("@graph")))
+    elements = list(objects(fields.get("@graph")))
     roots = {
         root
-        for each in elements
-        if text(each, "type") in {"SpdxDocument", "software_Sbom"}
-        for root in texts(each.get("rootElement"))
+        for element in elements
+        if text(element, "type") in {"SpdxDocument", "software_Sbom"}
+        for root in texts(element.get("rootElement"))
     }
-    packages = [each for each in elements if text(each, "type") in _PACKAGES]
-    about = [each for each in packages if text(each, "spdxId") in roots]
-    inside = [each for each in packages if each not in about] if len(about) == 1 else packages
-    whole = about[0] if len(about) == 1 else {}
+    packages = [element for element in elements if text(element, "type") in _PACKAGES]
+    described_packages = [package for package in packages if text(package, "spdxId") in roots]
+    components = (
+        [package for package in packages if package not in described_packages]
+        if len(described_packages) == 1
+        else packages
+    )
+    root_package = described_packages[0] if len(described_packages) == 1 else {}
     licenses = _licenses(elements)
     return Bom(
         "spdx",
-        text(members, "@context").removeprefix("https://spdx.org/rdf/").partition("/")[0],
-        [_component(each, licenses) for each in inside],
-        sum(text(each, "relationshipType") in {"dependsOn", "contains"} for each in elements),
-        name=text(whole, "name"),
-        about=digest_in_purl(text(whole, "software_packageUrl")),
+        text(fields, "@context").removeprefix("https://spdx.org/rdf/").partition("/")[0],
+        [_component(package, licenses) for package in components],
+        sum(text(element, "relationshipType") in {"dependsOn", "contains"} for element in elements),
+        name=text(root_package, "name"),
+        about=digest_in_purl(text(root_package, "software_packageUrl")),
     )
 
 
 def _component(package: Facts, licenses: Mapping[str, Mapping[str, Sequence[str]]]) -> Component:
-    stated = licenses.get(text(package, "spdxId"), {})
+    by_relationship = licenses.get(text(package, "spdxId"), {})
     return Component(
         text(package, "name"),
         text(package, "software_packageVersion"),
         text(package, "software_packageUrl"),
-        tuple(stated.get("hasConcludedLicense") or stated.get("hasDeclaredLicense") or ()),
+        tuple(
+            by_relationship.get("hasConcludedLicense")
+            or by_relationship.get("hasDeclaredLicense")
+            or ()
+        ),
         bool(package.get("suppliedBy")),
     )
 
 
 def _licenses(elements: Sequence[Facts]) -> Mapping[str, Mapping[str, Sequence[str]]]:
-    """Return package → relationship → expressions."""
-    written = {
-        text(each, "spdxId"): text(each, "simplelicensing_licenseExpression")
-        for each in elements
-        if "simplelicensing_licenseExpression" in each
+    """Return license expressions by package ID and relationship type."""
+    expressions = {
+        text(element, "spdxId"): text(element, "simplelicensing_licenseExpression")
+        for element in elements
+        if "simplelicensing_licenseExpression" in element
     }
-    found: dict[str, dict[str, list[str]]] = defaultdict(lambda: defaultdict(list))
-    for each in elements:
-        kind = text(each, "relationshipType")
+    licenses: dict[str, dict[str, list[str]]] = defaultdict(lambda: defaultdict(list))
+    for element in elements:
+        kind = text(element, "relationshipType")
         if kind not in {"hasConcludedLicense", "hasDeclaredLicense"}:
             continue
-        for to in texts(each.get("to")):
-            said = written.get(to) or to.removeprefix(_LICENSES)
-            # `NoAssertionLicense` and `NoneLicense` are elements of SPDX itself.
-            if "NoAssertion" not in said and "NoneLicense" not in said:
-                found[text(each, "from")][kind].append(said)
-    return found
+        for target in texts(element.get("to")):
+            expression = expressions.get(target) or target.removeprefix(_LICENSES)
+            # `NoAssertionLicense` and `NoneLicense` are SPDX placeholders, not licenses.
+            if "NoAssertion" not in expression and "NoneLicense" not in expression:
+                licenses[text(element, "from")][kind].append(expression)
+    return licenses

@@ -1,4 +1,4 @@
-"""Syft's own JSON: `syft -o json` (`syft/format/syftjson/model`)."""
+"""Reader for Syft's native JSON: `syft -o json` (`syft/format/syftjson/model`)."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -13,26 +13,27 @@ from releases.parsers.values import objects, text, texts, texts_of
 _NEEDS: Final = "dependency-of"
 
 
-def recognises(document: Json) -> bool:
-    """Return whether it has artifacts and says what they were found in."""
-    members = as_mapping(document)
-    return {"artifacts", "source", "descriptor"} <= members.keys() and "matches" not in members
+def recognizes(document: Json) -> bool:
+    """Return whether the document has Syft's top-level fields and is not a Grype report."""
+    fields = as_mapping(document)
+    return {"artifacts", "source", "descriptor"} <= fields.keys() and "matches" not in fields
 
 
 def read(document: Json) -> Bom:
-    """Return the packages that Syft found."""
-    members = as_mapping(document)
-    source = as_mapping(members.get("source"))
-    of_image = as_mapping(source.get("metadata")) or as_mapping(source.get("target"))
+    """Parse the packages that Syft found."""
+    fields = as_mapping(document)
+    source = as_mapping(fields.get("source"))
+    image = as_mapping(source.get("metadata")) or as_mapping(source.get("target"))
     return Bom(
         "syft",
-        text(members, "schema", "version"),
-        [_component(each) for each in objects(members.get("artifacts"))],
-        sum(each.get("type") == _NEEDS for each in objects(members.get("artifactRelationships"))),
-        name=text(source, "name"),
-        about=digests_in(
-            [*texts(of_image.get("repoDigests")), f"@{text(of_image, 'manifestDigest')}"]
+        text(fields, "schema", "version"),
+        [_component(artifact) for artifact in objects(fields.get("artifacts"))],
+        sum(
+            relationship.get("type") == _NEEDS
+            for relationship in objects(fields.get("artifactRelationships"))
         ),
+        name=text(source, "name"),
+        about=digests_in([*texts(image.get("repoDigests")), f"@{text(image, 'manifestDigest')}"]),
     )
 
 
@@ -42,10 +43,12 @@ def _component(artifact: Facts) -> Component:
 
 
 def _licenses(artifact: Facts) -> Iterator[str]:
-    """Yield each; before schema 9 they were texts."""
-    for each in as_list(artifact.get("licenses")):
-        said = (
-            each if isinstance(each, str) else text(each, "spdxExpression") or text(each, "value")
+    """Yield the package's licenses. Before schema 9 they were plain strings."""
+    for entry in as_list(artifact.get("licenses")):
+        license_text = (
+            entry
+            if isinstance(entry, str)
+            else text(entry, "spdxExpression") or text(entry, "value")
         )
-        if said:
-            yield said
+        if license_text:
+            yield license_text

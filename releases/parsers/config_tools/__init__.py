@@ -1,4 +1,4 @@
-"""Tools that hold rules over configuration: one file for each form of report, listed here."""
+"""Readers for configuration scanners, one module per report format."""
 
 from typing import Final
 
@@ -24,5 +24,5 @@ TOOLS: Final[tuple[Tool, ...]] = (
 
 
 def tool_of(document: Json) -> Tool | None:
-    """Return whose report it is; None where nobody knows it."""
-    return next((each for each in TOOLS if each.recognises(document)), None)
+    """Return the reader for the document's format, or None if it is not supported."""
+    return next((tool for tool in TOOLS if tool.recognizes(document)), None)

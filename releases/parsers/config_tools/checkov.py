@@ -1,4 +1,4 @@
-"""Checkov: `checkov -o json` (`bridgecrewio/checkov` report.py)."""
+"""Reader for `checkov -o json` (`bridgecrewio/checkov` report.py)."""
 
 from typing import Final
 
@@ -9,32 +9,34 @@ from releases.parsers.severity import severity_of
 from releases.parsers.values import number, objects, text
 
 
-def _recognises(document: Json) -> bool:
+def _recognizes(document: Json) -> bool:
     reports = list(objects(document)) if isinstance(document, list) else [as_mapping(document)]
     return bool(reports) and all(
-        {"check_type", "summary"} <= each.keys() or {"checkov_version", "passed"} <= each.keys()
-        for each in reports
+        {"check_type", "summary"} <= report.keys() or {"checkov_version", "passed"} <= report.keys()
+        for report in reports
     )
 
 
 def _read(document: Json) -> Checked:
-    """Without a resource it writes the summary alone."""
+    """Parse the report. If Checkov finds no resources, it writes only the summary."""
     reports = list(objects(document)) if isinstance(document, list) else [as_mapping(document)]
-    totals = [as_mapping(each.get("summary")) or each for each in reports]
-    counts = {name: sum(int(number(each.get(name)) or 0) for each in totals) for name in COUNTS[:4]}
+    totals = [as_mapping(report.get("summary")) or report for report in reports]
+    counts = {
+        name: sum(int(number(total.get(name)) or 0) for total in totals) for name in COUNTS[:4]
+    }
     errors = sum(
-        int(number(each.get("parsing_errors")) or number(each.get("parsingerrors")) or 0)
-        for each in totals
+        int(number(total.get("parsing_errors")) or number(total.get("parsingerrors")) or 0)
+        for total in totals
     )
     failures = [
         Failure(
-            text(each, "check_id"),
-            text(each, "check_name"),
-            f"{text(each, 'resource')} in {text(each, 'file_path')}",
-            severity_of(each.get("severity")) or "",
+            text(check, "check_id"),
+            text(check, "check_name"),
+            f"{text(check, 'resource')} in {text(check, 'file_path')}",
+            severity_of(check.get("severity")) or "",
         )
         for report in reports
-        for each in objects(as_mapping(report.get("results")).get("failed_checks"))
+        for check in objects(as_mapping(report.get("results")).get("failed_checks"))
     ]
     return Checked(
         {**counts, "errors": errors},
@@ -43,4 +45,4 @@ def _read(document: Json) -> Checked:
     )
 
 
-READER: Final = Tool("Checkov", _recognises, _read)
+READER: Final = Tool("Checkov", _recognizes, _read)

@@ -1,4 +1,4 @@
-"""conftest: `conftest test -o json` (`open-policy-agent/conftest` output/result.go)."""
+"""Reader for `conftest test -o json` (`open-policy-agent/conftest` output/result.go)."""
 
 from typing import Final
 
@@ -8,23 +8,23 @@ from releases.parsers.kind import as_list
 from releases.parsers.values import number, objects, text
 
 
-def _recognises(document: Json) -> bool:
+def _recognizes(document: Json) -> bool:
     files = list(objects(document))
-    return bool(files) and all({"filename", "successes"} <= each.keys() for each in files)
+    return bool(files) and all({"filename", "successes"} <= file.keys() for file in files)
 
 
 def _read(document: Json) -> Checked:
     files = list(objects(document))
     counts = {
-        "passed": sum(int(number(each.get("successes")) or 0) for each in files),
-        "failed": sum(len(as_list(each.get("failures"))) for each in files),
-        "warned": sum(len(as_list(each.get("warnings"))) for each in files),
-        "skipped": sum(len(as_list(each.get("exceptions"))) for each in files),
+        "passed": sum(int(number(file.get("successes")) or 0) for file in files),
+        "failed": sum(len(as_list(file.get("failures"))) for file in files),
+        "warned": sum(len(as_list(file.get("warnings"))) for file in files),
+        "skipped": sum(len(as_list(file.get("exceptions"))) for file in files),
     }
     failures = [
-        Failure(text(file, "namespace"), text(each, "msg"), text(file, "filename"))
+        Failure(text(file, "namespace"), text(failure, "msg"), text(file, "filename"))
         for file in files
-        for each in objects(file.get("failures"))
+        for failure in objects(file.get("failures"))
     ]
     return Checked(
         counts,
@@ -33,4 +33,4 @@ def _read(document: Json) -> Checked:
     )
 
 
-READER: Final = Tool("conftest", _recognises, _read)
+READER: Final = Tool("conftest", _recognizes, _read)

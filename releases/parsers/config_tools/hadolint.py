@@ -1,4 +1,4 @@
-"""hadolint: `hadolint -f json` (`hadolint/hadolint` Formatter)."""
+"""Reader for `hadolint -f json` (`hadolint/hadolint` Formatter)."""
 
 from collections import Counter
 from typing import Final
@@ -8,21 +8,23 @@ from releases.parsers.config_tools.port import Checked, Failure, Tool
 from releases.parsers.values import objects, text
 
 
-def _recognises(document: Json) -> bool:
-    found = list(objects(document))
-    return bool(found) and all({"code", "level", "line", "file"} <= each.keys() for each in found)
+def _recognizes(document: Json) -> bool:
+    findings = list(objects(document))
+    return bool(findings) and all(
+        {"code", "level", "line", "file"} <= finding.keys() for finding in findings
+    )
 
 
 def _read(document: Json) -> Checked:
     counts = Counter[str]()
     failures = []
-    for each in objects(document):
-        is_error = each.get("level") == "error"
+    for finding in objects(document):
+        is_error = finding.get("level") == "error"
         counts["failed" if is_error else "warned"] += 1
         if is_error:
-            where = f"{text(each, 'file')}:{each.get('line')}"
-            failures.append(Failure(text(each, "code"), text(each, "message"), where))
+            location = f"{text(finding, 'file')}:{finding.get('line')}"
+            failures.append(Failure(text(finding, "code"), text(finding, "message"), location))
     return Checked(counts, failures, unknown=("passed", "skipped"))
 
 
-READER: Final = Tool("hadolint", _recognises, _read)
+READER: Final = Tool("hadolint", _recognizes, _read)

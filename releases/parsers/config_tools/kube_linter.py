@@ -1,4 +1,4 @@
-"""kube-linter: `kube-linter lint --format json` (`stackrox/kube-linter` pkg/diagnostic)."""
+"""Reader for `kube-linter lint --format json` (`stackrox/kube-linter` pkg/diagnostic)."""
 
 from typing import Final
 
@@ -9,32 +9,32 @@ from releases.parsers.port import Facts
 from releases.parsers.values import objects, text
 
 
-def _recognises(document: Json) -> bool:
-    members = as_mapping(document)
-    return {"Checks", "Reports", "Summary"} <= members.keys()
+def _recognizes(document: Json) -> bool:
+    fields = as_mapping(document)
+    return {"Checks", "Reports", "Summary"} <= fields.keys()
 
 
 def _read(document: Json) -> Checked:
-    """It says which rules broke; of the others it is only known that none broke them."""
-    members = as_mapping(document)
+    """Parse the report. It lists only violations, so every other enabled check counts as passed."""
+    fields = as_mapping(document)
     failures = [
-        Failure(text(each, "Check"), text(each, "Diagnostic", "Message"), _object(each))
-        for each in objects(members.get("Reports"))
+        Failure(text(report, "Check"), text(report, "Diagnostic", "Message"), _object(report))
+        for report in objects(fields.get("Reports"))
     ]
-    broken = {each.rule for each in failures}
-    rules = {text(each, "name") or text(each, "Name") for each in objects(members.get("Checks"))}
+    failed_rules = {failure.rule for failure in failures}
+    rules = {text(check, "name") or text(check, "Name") for check in objects(fields.get("Checks"))}
     return Checked(
-        {"passed": len(rules - broken), "failed": len(failures)},
+        {"passed": len(rules - failed_rules), "failed": len(failures)},
         failures,
         unknown=("skipped",),
-        says_failed=text(members, "Summary", "ChecksStatus") == "Failed",
+        says_failed=text(fields, "Summary", "ChecksStatus") == "Failed",
     )
 
 
 def _object(report: Facts) -> str:
-    found = as_mapping(as_mapping(report.get("Object")).get("K8sObject"))
-    kind = text(found, "GroupVersionKind", "Kind")
-    return " ".join(filter(None, (kind, text(found, "Namespace"), text(found, "Name"))))
+    resource = as_mapping(as_mapping(report.get("Object")).get("K8sObject"))
+    kind = text(resource, "GroupVersionKind", "Kind")
+    return " ".join(filter(None, (kind, text(resource, "Namespace"), text(resource, "Name"))))
 
 
-READER: Final = Tool("kube-linter", _recognises, _read)
+READER: Final = Tool("kube-linter", _recognizes, _read)

@@ -1,4 +1,4 @@
-"""What a report about configuration comes down to, whichever tool wrote it."""
+"""Tool-independent representation of a configuration scan."""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -11,7 +11,7 @@ COUNTS: Final = ("passed", "failed", "warned", "skipped", "errors")
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """A rule that was broken, and where."""
+    """A rule violation and its location."""
 
     rule: str
     title: str
@@ -21,14 +21,14 @@ class Failure:
 
 @dataclass(frozen=True, slots=True)
 class Checked:
-    """One report.
+    """The results of one configuration scan.
 
     Attributes:
-        counts: how many rules passed, failed, warned, were skipped, and how many files could not be read;
-            or findings, where the tool lists only those.
-        unknown: counts that the format does not give.
-        subjects: the files, objects or frameworks that were checked, where the format lists all of them.
-        says_failed: whether the tool's own verdict is a failure.
+        counts: number of passed, failed, warned and skipped rules, and of unreadable files. If the
+            tool lists only findings, those are counted.
+        unknown: names of the counts that the format does not provide.
+        subjects: the files, objects or frameworks checked, if the format lists all of them.
+        says_failed: whether the tool itself reports a failure.
     """
 
     counts: Mapping[str, int]
@@ -40,12 +40,13 @@ class Checked:
 
 @dataclass(frozen=True, slots=True)
 class Tool:
-    """One form of report.
+    """Reader for one report format.
 
     Attributes:
-        recognises: whether a document is of this form; narrow enough that no other form says yes too.
+        recognizes: returns whether a document is in this format. It must not match any other
+            format.
     """
 
     name: str
-    recognises: Callable[[Json], bool] = field(repr=False)
+    recognizes: Callable[[Json], bool] = field(repr=False)
     read: Callable[[Json], Checked] = field(repr=False)

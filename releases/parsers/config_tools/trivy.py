@@ -1,6 +1,7 @@
-"""Trivy: `trivy config --format json` (`aquasecurity/trivy` pkg/types/report.go).
+"""Reader for `trivy config --format json` (`aquasecurity/trivy` pkg/types/report.go).
 
-A report about packages may have such results too; `scanners/trivy.py` reads the rest of it.
+A vulnerability report can also contain configuration results. The Trivy vulnerability reader
+handles the rest of such a report.
 """
 
 from collections import Counter
@@ -19,15 +20,15 @@ _COUNTS: Final = {"passed": "Successes", "failed": "Failures", "skipped": "Excep
 
 
 def results_of(document: Json) -> Iterator[Facts]:
-    """Yield the results that are about configuration."""
-    members = as_mapping(document)
-    if "SchemaVersion" in members:
+    """Yield the results of class `config`."""
+    report = as_mapping(document)
+    if "SchemaVersion" in report:
         yield from (
-            each for each in objects(members.get("Results")) if each.get("Class") == "config"
+            result for result in objects(report.get("Results")) if result.get("Class") == "config"
         )
 
 
-def _recognises(document: Json) -> bool:
+def _recognizes(document: Json) -> bool:
     return any(results_of(document))
 
 
@@ -37,20 +38,20 @@ def _read(document: Json) -> Checked:
     for result in results:
         totals = as_mapping(result.get("MisconfSummary"))
         counts.update(
-            {ours: int(number(totals.get(theirs)) or 0) for ours, theirs in _COUNTS.items()}
+            {fact: int(number(totals.get(field)) or 0) for fact, field in _COUNTS.items()}
         )
-    broken = [
+    failures = [
         Failure(
-            text(each, "ID"),
-            text(each, "Title"),
+            text(finding, "ID"),
+            text(finding, "Title"),
             text(result, "Target"),
-            severity_of(each.get("Severity")) or "",
+            severity_of(finding.get("Severity")) or "",
         )
         for result in results
-        for each in objects(result.get("Misconfigurations"))
-        if each.get("Status", "FAIL") == "FAIL"
+        for finding in objects(result.get("Misconfigurations"))
+        if finding.get("Status", "FAIL") == "FAIL"
     ]
-    return Checked(counts, broken, subjects=subjects_of(as_mapping(document)))
+    return Checked(counts, failures, subjects=subjects_of(as_mapping(document)))
 
 
-READER: Final = Tool("Trivy", _recognises, _read)
+READER: Final = Tool("Trivy", _recognizes, _read)

@@ -1,4 +1,4 @@
-"""Statements that excuse known flaws (VEX): one file for each format, listed here."""
+"""Readers for Vulnerability Exploitability eXchange (VEX) formats, one module per format."""
 
 from typing import Final
 
@@ -10,11 +10,11 @@ _FORMATS: Final = (openvex, csaf, cyclonedx)
 
 
 def are_excuses(document: Json) -> bool:
-    """Return whether one of the formats knows it."""
-    return any(each.recognises(document) for each in _FORMATS)
+    """Return whether the document is in a supported VEX format."""
+    return any(candidate.recognizes(document) for candidate in _FORMATS)
 
 
 def read_excuses(document: Json) -> Document | None:
-    """Return the statements; None where no format knows the document."""
-    found = next((each for each in _FORMATS if each.recognises(document)), None)
-    return found.read(document) if found else None
+    """Parse the document as VEX, or return None if its format is not supported."""
+    reader = next((candidate for candidate in _FORMATS if candidate.recognizes(document)), None)
+    return reader.read(document) if reader else None

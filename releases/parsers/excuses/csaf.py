@@ -1,4 +1,4 @@
-"""CSAF 2.0, profile VEX and others (`oasis-tcs/csaf` csaf_2.0/json_schema)."""
+"""Reader for CSAF 2.0, including the VEX profile (`oasis-tcs/csaf` csaf_2.0/json_schema)."""
 
 from collections.abc import Iterator, Mapping
 from typing import Final
@@ -20,57 +20,68 @@ _STATUSES: Final = {
 _DEEPEST: Final = 32
 
 
-def recognises(document: Json) -> bool:
-    """Return whether it says its version of CSAF."""
+def recognizes(document: Json) -> bool:
+    """Return whether the document declares a CSAF version."""
     return "csaf_version" in as_mapping(as_mapping(document).get("document"))
 
 
 def read(document: Json) -> Document:
-    """Return what is said of each product."""
-    members = as_mapping(document)
-    about = as_mapping(members.get("document"))
-    issued_at = text(about, "tracking", "current_release_date")
-    names = _names(as_mapping(members.get("product_tree")))
-    excuses = [
-        each
-        for flaw in objects(members.get("vulnerabilities"))
-        for each in _excuses(flaw, names, issued_at)
+    """Parse one statement per vulnerability and product."""
+    fields = as_mapping(document)
+    metadata = as_mapping(fields.get("document"))
+    issued_at = text(metadata, "tracking", "current_release_date")
+    names = _names(as_mapping(fields.get("product_tree")))
+    statements = [
+        entry
+        for vulnerability in objects(fields.get("vulnerabilities"))
+        for entry in _excuses(vulnerability, names, issued_at)
     ]
-    return Document(tuple(excuses), text(about, "publisher", "name"), issued_at)
+    return Document(tuple(statements), text(metadata, "publisher", "name"), issued_at)
 
 
-def _excuses(flaw: Facts, names: Mapping[str, tuple[str, str]], issued_at: str) -> Iterator[Excuse]:
-    ids = [text(flaw, "cve"), *(text(each, "text") for each in objects(flaw.get("ids")))]
-    name, *aliases = [each for each in ids if each] or [""]
+def _excuses(
+    vulnerability: Facts, names: Mapping[str, tuple[str, str]], issued_at: str
+) -> Iterator[Excuse]:
+    ids = [
+        text(vulnerability, "cve"),
+        *(text(entry, "text") for entry in objects(vulnerability.get("ids"))),
+    ]
+    name, *aliases = [entry for entry in ids if entry] or [""]
     reasons = {
-        product: text(each, "label") or text(each, "details")
-        for each in (
-            *(one for one in objects(flaw.get("threats")) if one.get("category") == "impact"),
-            *objects(flaw.get("flags")),
+        product: text(entry, "label") or text(entry, "details")
+        for entry in (
+            *(
+                threat
+                for threat in objects(vulnerability.get("threats"))
+                if threat.get("category") == "impact"
+            ),
+            *objects(vulnerability.get("flags")),
         )
-        for product in texts(each.get("product_ids"))
+        for product in texts(entry.get("product_ids"))
     }
-    for said, status in _STATUSES.items():
-        for product in texts(as_mapping(flaw.get("product_status")).get(said)):
-            whole, part = names.get(product, ("", ""))
+    for csaf_status, status in _STATUSES.items():
+        for product in texts(as_mapping(vulnerability.get("product_status")).get(csaf_status)):
+            product_purl, component_purl = names.get(product, ("", ""))
             reason = reasons.get(product, "")
-            yield Excuse(name, status, tuple(aliases), whole, part, reason, issued_at)
+            yield Excuse(
+                name, status, tuple(aliases), product_purl, component_purl, reason, issued_at
+            )
 
 
 def _names(tree: Facts) -> Mapping[str, tuple[str, str]]:
-    """Return id of a product → the whole and the part that it means, as package URLs."""
+    """Map each product ID to the package URLs of its product and component."""
     products = [*objects(tree.get("full_product_names")), *_of_branches(tree, _DEEPEST)]
-    purls = {text(each, "product_id"): _purl(each) for each in products}
+    purls = {text(product, "product_id"): _purl(product) for product in products}
     names = {name: (purl, "") for name, purl in purls.items()}
     for relation in objects(tree.get("relationships")):
-        part = purls.get(text(relation, "product_reference"), "")
-        whole = purls.get(text(relation, "relates_to_product_reference"), "")
-        names[text(relation, "full_product_name", "product_id")] = whole, part
+        component_purl = purls.get(text(relation, "product_reference"), "")
+        product_purl = purls.get(text(relation, "relates_to_product_reference"), "")
+        names[text(relation, "full_product_name", "product_id")] = product_purl, component_purl
     return names
 
 
-def _of_branches(of: Facts, levels: int) -> Iterator[Facts]:
-    for branch in objects(of.get("branches")) if levels else ():
+def _of_branches(parent: Facts, levels: int) -> Iterator[Facts]:
+    for branch in objects(parent.get("branches")) if levels else ():
         if "product" in branch:
             yield as_mapping(branch["product"])
         yield from _of_branches(branch, levels - 1)

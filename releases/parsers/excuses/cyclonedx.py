@@ -1,4 +1,4 @@
-"""CycloneDX whose vulnerabilities have an analysis (`schema/bom-1.6.schema.json`, impactAnalysisState)."""
+"""Reader for CycloneDX VEX (`schema/bom-1.6.schema.json`, impactAnalysisState)."""
 
 from collections.abc import Iterator, Mapping
 from typing import Final
@@ -21,52 +21,57 @@ _STATUSES: Final = {
 }
 
 
-def recognises(document: Json) -> bool:
-    """Return whether it lists no component, and judges every flaw that it lists."""
-    members = as_mapping(document)
-    flaws = list(objects(members.get("vulnerabilities")))
+def recognizes(document: Json) -> bool:
+    """Return whether the BOM has no components and an analysis for every vulnerability."""
+    bom = as_mapping(document)
+    vulnerabilities = list(objects(bom.get("vulnerabilities")))
     return (
-        members.get("bomFormat") == "CycloneDX"
-        and not members.get("components")
-        and bool(flaws)
-        and all("analysis" in each for each in flaws)
+        bom.get("bomFormat") == "CycloneDX"
+        and not bom.get("components")
+        and bool(vulnerabilities)
+        and all("analysis" in vulnerability for vulnerability in vulnerabilities)
     )
 
 
 def read(document: Json) -> Document:
-    """Return its analyses, one for each part that is affected."""
-    members = as_mapping(document)
-    metadata = as_mapping(members.get("metadata"))
-    described = as_mapping(metadata.get("component"))
-    purls = {text(each, "bom-ref"): text(each, "purl") for each in components_of(members)}
-    whole = text(described, "bom-ref")
-    purls[whole] = next(iter(digest_in_purl(text(described, "purl"))), text(described, "purl"))
+    """Parse one statement per vulnerability and affected component."""
+    bom = as_mapping(document)
+    metadata = as_mapping(bom.get("metadata"))
+    root_component = as_mapping(metadata.get("component"))
+    purls = {text(entry, "bom-ref"): text(entry, "purl") for entry in components_of(bom)}
+    root_ref = text(root_component, "bom-ref")
+    purls[root_ref] = next(
+        iter(digest_in_purl(text(root_component, "purl"))), text(root_component, "purl")
+    )
     issued_at = text(metadata, "timestamp")
-    author = next((text(each, "name") for each in objects(metadata.get("authors"))), "")
-    excuses = [
-        each
-        for flaw in objects(members.get("vulnerabilities"))
-        for each in _excuses(flaw, purls, whole, issued_at)
+    author = next((text(entry, "name") for entry in objects(metadata.get("authors"))), "")
+    statements = [
+        entry
+        for vulnerability in objects(bom.get("vulnerabilities"))
+        for entry in _excuses(vulnerability, purls, root_ref, issued_at)
     ]
-    return Document(tuple(excuses), author or text(metadata, "supplier", "name"), issued_at)
+    return Document(tuple(statements), author or text(metadata, "supplier", "name"), issued_at)
 
 
-def _excuses(flaw: Facts, purls: Mapping[str, str], whole: str, issued_at: str) -> Iterator[Excuse]:
-    analysis = as_mapping(flaw.get("analysis"))
-    aliases = tuple(text(each, "id") for each in objects(flaw.get("references")))
+def _excuses(
+    vulnerability: Facts, purls: Mapping[str, str], root_ref: str, issued_at: str
+) -> Iterator[Excuse]:
+    analysis = as_mapping(vulnerability.get("analysis"))
+    aliases = tuple(text(entry, "id") for entry in objects(vulnerability.get("references")))
     reason = text(analysis, "justification") or text(analysis, "detail")
-    said_at = text(analysis, "lastUpdated") or text(flaw, "updated") or issued_at
-    for affected in objects(flaw.get("affects")):
+    updated_at = text(analysis, "lastUpdated") or text(vulnerability, "updated") or issued_at
+    for affected in objects(vulnerability.get("affects")):
         reference = text(affected, "ref")
-        # A BOM-Link names an element of another document behind the #, mostly by its package URL.
+        # In a BOM-Link, the fragment identifies an element of another document, usually by package
+        # URL.
         name = purls.get(reference, reference.rpartition("#")[2])
-        is_whole = reference == whole
+        is_root = reference == root_ref
         yield Excuse(
-            text(flaw, "id"),
+            text(vulnerability, "id"),
             _STATUSES.get(text(analysis, "state"), "under_investigation"),
             aliases,
-            name if is_whole else "",
-            "" if is_whole else name,
+            name if is_root else "",
+            "" if is_root else name,
             reason,
-            said_at,
+            updated_at,
         )

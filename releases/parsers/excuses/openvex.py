@@ -1,4 +1,4 @@
-"""OpenVEX 0.0.1 to 0.2.0 (`openvex/spec` OPENVEX-SPEC.md)."""
+"""Reader for OpenVEX 0.0.1 to 0.2.0 (`openvex/spec` OPENVEX-SPEC.md)."""
 
 from collections.abc import Iterator
 
@@ -10,44 +10,53 @@ from releases.parsers.port import Facts
 from releases.parsers.values import objects, text, texts
 
 
-def recognises(document: Json) -> bool:
-    """Return whether its context is OpenVEX's."""
-    members = as_mapping(document)
-    return "openvex" in str(members.get("@context")) and "statements" in members
+def recognizes(document: Json) -> bool:
+    """Return whether the document has an OpenVEX context and statements."""
+    fields = as_mapping(document)
+    return "openvex" in str(fields.get("@context")) and "statements" in fields
 
 
 def read(document: Json) -> Document:
-    """Return its statements, one for each product and part."""
-    members = as_mapping(document)
-    said_at = text(members, "timestamp")
-    excuses = [
-        each for one in objects(members.get("statements")) for each in _excuses(one, said_at)
+    """Parse one statement per product and subcomponent."""
+    fields = as_mapping(document)
+    issued_at = text(fields, "timestamp")
+    statements = [
+        statement
+        for entry in objects(fields.get("statements"))
+        for statement in _excuses(entry, issued_at)
     ]
-    return Document(tuple(excuses), text(members, "author"), said_at)
+    return Document(tuple(statements), text(fields, "author"), issued_at)
 
 
 def _excuses(statement: Facts, issued_at: str) -> Iterator[Excuse]:
-    flaw = statement.get("vulnerability")
-    name = flaw if isinstance(flaw, str) else text(flaw, "name") or text(flaw, "@id")
+    vulnerability = statement.get("vulnerability")
+    name = (
+        vulnerability
+        if isinstance(vulnerability, str)
+        else text(vulnerability, "name") or text(vulnerability, "@id")
+    )
     for product in as_list(statement.get("products")):
-        parts = [_name(each) for each in as_list(as_mapping(product).get("subcomponents"))]
-        for part in parts or [""]:
+        components = [
+            _name(subcomponent)
+            for subcomponent in as_list(as_mapping(product).get("subcomponents"))
+        ]
+        for component in components or [""]:
             yield Excuse(
                 name,
                 text(statement, "status"),
-                texts(as_mapping(flaw).get("aliases")),
+                texts(as_mapping(vulnerability).get("aliases")),
                 _name(product),
-                part,
+                component,
                 text(statement, "justification") or text(statement, "impact_statement"),
                 text(statement, "timestamp") or issued_at,
             )
 
 
-def _name(of: Json) -> str:
-    """Return a digest where there is one, else the package URL; the first version had bare texts."""
-    if isinstance(of, str):
-        return of
-    digest = text(of, "hashes", "sha-256") or text(of, "hashes", "sha256")
-    purl = text(of, "identifiers", "purl") or text(of, "@id")
-    found = digests_in([purl])
-    return found[0] if found else f"sha256:{digest}" if digest else purl
+def _name(product: Json) -> str:
+    """Return a product's digest, or else its package URL. OpenVEX 0.0.1 uses plain strings."""
+    if isinstance(product, str):
+        return product
+    digest = text(product, "hashes", "sha-256") or text(product, "hashes", "sha256")
+    purl = text(product, "identifiers", "purl") or text(product, "@id")
+    digests = digests_in([purl])
+    return digests[0] if digests else f"sha256:{digest}" if digest else purl

@@ -1,4 +1,4 @@
-"""What a statement about a known flaw comes down to, in whichever format it was written."""
+"""Format-independent representation of VEX statements."""
 
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -7,11 +7,11 @@ from typing import Final
 from releases.parsers.port import Facts
 
 EXCUSING: Final = frozenset({"not_affected", "fixed"})
-"""Statuses after which a flaw counts no more; `affected` and `under_investigation` do not excuse."""
+"""Statuses that suppress a vulnerability. `affected` and `under_investigation` do not."""
 
 
 def stated_at(statement: Facts) -> datetime | None:
-    """Return when a stored statement was made; None if it does not say. No offset means UTC."""
+    """Return a stored statement's timestamp, or None if it has none. UTC is the default time zone."""
     try:
         instant = datetime.fromisoformat(str(statement.get("said_at", "")).strip().upper())
     except ValueError:
@@ -21,13 +21,14 @@ def stated_at(statement: Facts) -> datetime | None:
 
 @dataclass(frozen=True, slots=True)
 class Excuse:
-    """One statement: whether a flaw matters in a product.
+    """A statement on whether a vulnerability affects a product.
 
     Attributes:
-        product: package URL or digest of the whole that it is about; empty where only the part is named.
-        component: package URL of the part in which the flaw is.
-        justification: why it does not matter; a `not_affected` without one excuses nothing.
-        said_at: RFC 3339.
+        product: package URL or digest of the product; empty if only a component is specified.
+        component: package URL of the vulnerable component.
+        justification: why the product is not affected. Without one, `not_affected` suppresses
+            nothing.
+        said_at: the statement's timestamp in RFC 3339 format.
     """
 
     vulnerability: str
@@ -41,7 +42,7 @@ class Excuse:
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """Statements of one author."""
+    """A set of VEX statements by one author."""
 
     excuses: tuple[Excuse, ...]
     author: str = ""

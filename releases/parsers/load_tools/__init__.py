@@ -1,4 +1,4 @@
-"""Load tests: the forms in which tools report them."""
+"""Readers for the report formats of load testing tools."""
 
 from collections.abc import Callable
 from typing import Final
@@ -9,16 +9,16 @@ from releases.parsers.load_tools.others import IN_JSON
 from releases.parsers.load_tools.port import Load
 
 _FORMS: Final[tuple[tuple[Callable[[Json], bool], Callable[[Json], Load]], ...]] = (
-    (k6.recognises, k6.read),
+    (k6.recognizes, k6.read),
     *IN_JSON,
 )
 
 
 def is_load(document: Json) -> bool:
-    """Return whether one of the tools wrote it."""
-    return any(recognises(document) for recognises, _ in _FORMS)
+    """Return whether the document is in a supported load test format."""
+    return any(recognizes(document) for recognizes, _ in _FORMS)
 
 
 def read_load(document: Json) -> Load | None:
-    """Return the run; None where no tool is known to write so."""
-    return next((read(document) for recognises, read in _FORMS if recognises(document)), None)
+    """Parse the document as a load test result, or return None if its format is not supported."""
+    return next((read(document) for recognizes, read in _FORMS if recognizes(document)), None)

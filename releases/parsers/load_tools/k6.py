@@ -1,7 +1,7 @@
-"""k6: `--summary-export`, `handleSummary()`, and the machine-readable summary of version 2.
+"""Reader for k6: `--summary-export`, `handleSummary()` and the machine-readable summary of k6 2.
 
-Sources: `grafana/k6` internal/js/summary.go, internal/lib/summary/machinereadable. In the first form a
-threshold that is `true` was crossed, in the second `ok: true` means that it held.
+In the first format, a threshold that is `true` failed. In the second, `ok: true` means it passed.
+Sources: `grafana/k6` internal/js/summary.go, internal/lib/summary/machinereadable.
 """
 
 from collections.abc import Iterator
@@ -20,27 +20,27 @@ _TIMES: Final = {
 }  # fmt: skip
 
 
-def recognises(document: Json) -> bool:
-    """Return whether it is one of the three forms."""
-    members = as_mapping(document)
-    results = as_mapping(members.get("results"))
-    return {"metrics", "root_group"} <= members.keys() or (
-        {"config", "metadata"} <= members.keys() and "metrics" in results
+def recognizes(document: Json) -> bool:
+    """Return whether the document is in one of k6's three summary formats."""
+    summary = as_mapping(document)
+    results = as_mapping(summary.get("results"))
+    return {"metrics", "root_group"} <= summary.keys() or (
+        {"config", "metadata"} <= summary.keys() and "metrics" in results
     )
 
 
 def read(document: Json) -> Load:
-    """Return the numbers. `setup_data` may hold tokens, so such a file is not kept."""
-    members = as_mapping(document)
-    if "results" in members:
-        listed = objects(as_mapping(members["results"]).get("metrics"))
-        metrics: Facts = {text(each, "name"): each for each in listed}
-        seconds = number(as_mapping(members.get("config")).get("duration"))
+    """Parse the summary. `setup_data` can contain tokens, so the file is not stored."""
+    summary = as_mapping(document)
+    if "results" in summary:
+        entries = objects(as_mapping(summary["results"]).get("metrics"))
+        metrics: Facts = {text(metric, "name"): metric for metric in entries}
+        seconds = number(as_mapping(summary.get("config")).get("duration"))
     else:
-        metrics = as_mapping(members.get("metrics"))
-        milliseconds = number(as_mapping(members.get("state")).get("testRunDurationMs"))
+        metrics = as_mapping(summary.get("metrics"))
+        milliseconds = number(as_mapping(summary.get("state")).get("testRunDurationMs"))
         seconds = milliseconds / 1000 if milliseconds else None
-    values = {name: _values(as_mapping(each)) for name, each in metrics.items()}
+    values = {name: _values(as_mapping(metric)) for name, metric in metrics.items()}
     times, requests = values.get("http_req_duration", {}), values.get("http_reqs", {})
     total = int(number(requests.get("count")) or 0)
     return Load(
@@ -48,11 +48,7 @@ def read(document: Json) -> Load:
         Numbers(
             total,
             _failed(values.get("http_req_failed", {}), total),
-            {
-                ours: value
-                for theirs, ours in _TIMES.items()
-                if (value := number(times.get(theirs)))
-            },
+            {fact: value for field, fact in _TIMES.items() if (value := number(times.get(field)))},
             number(requests.get("rate")),
         ),
         seconds=seconds,
@@ -67,10 +63,10 @@ def _values(metric: Facts) -> Facts:
 
 
 def _failed(rate: Facts, total: int) -> int | None:
-    """Return how many requests failed. `passes` counts those for which "it failed" is true."""
-    counted = number(rate.get("passes")) if "passes" in rate else number(rate.get("matches"))
-    if counted is not None:
-        return int(counted)
+    """Return the number of failed requests. In `http_req_failed`, `passes` counts the failures."""
+    count = number(rate.get("passes")) if "passes" in rate else number(rate.get("matches"))
+    if count is not None:
+        return int(count)
     share = number(rate.get("rate", rate.get("value")))
     return None if share is None else ceil(round(share * total, 6))
 
@@ -85,8 +81,8 @@ def _checks(rate: Facts) -> tuple[int, int] | None:
 
 
 def _thresholds(metrics: Facts) -> tuple[int, int] | None:
-    held = [each for metric in metrics.values() for each in _held(as_mapping(metric))]
-    return (sum(held), len(held) - sum(held)) if held else None
+    results = [passed for metric in metrics.values() for passed in _held(as_mapping(metric))]
+    return (sum(results), len(results) - sum(results)) if results else None
 
 
 def _held(metric: Facts) -> Iterator[bool]:

@@ -1,7 +1,7 @@
-"""Locust, JMeter and Gatling.
+"""Readers for Locust, JMeter and Gatling reports.
 
-Sources: `locustio/locust` stats.py; JMeter's user manual, "Generating Report Dashboard" and "Listeners";
-`gatling/gatling` gatling-charts, StatsJsonTemplate and GlobalStatsJsonTemplate.
+Sources: `locustio/locust` stats.py; JMeter's user manual, "Generating Report Dashboard" and
+"Listeners"; `gatling/gatling` gatling-charts, StatsJsonTemplate and GlobalStatsJsonTemplate.
 """
 
 import csv
@@ -41,47 +41,49 @@ _SECONDS_SINCE_1970: Final = range(10**9, 10**10)
 _OF_A_CONTROLLER: Final = "Number of samples in transaction"
 _COUNT: Final = re.compile(r"\d{1,9}")
 _GROUPED_DIGITS: Final = re.compile(r"[1-9]\d{0,2}[.,]\d{3}")
-"""1.400 is 1400 or 1.4, depending on the spreadsheet that saved it."""
+"""1.400 can mean 1400 or 1.4, depending on the locale of the spreadsheet that saved it."""
 
 
 def is_locust(document: Json) -> bool:
-    """Return whether it is what `locust --json` writes."""
+    """Return whether the document is the output of `locust --json`."""
     first = next(objects(document), {})
     return {"num_requests", "num_failures"} <= first.keys()
 
 
 def locust(document: Json) -> Load:
-    """Read the list. Percentiles are made of the times that it counts."""
+    """Parse Locust's JSON. Percentiles are computed from its response time histogram."""
     endpoints: dict[str, Numbers] = {}
-    every = Counter[float]()
-    for each in objects(document):
+    all_times = Counter[float]()
+    for entry in objects(document):
         times = Counter[float]()
-        for milliseconds, count in as_mapping(each.get("response_times")).items():
+        for milliseconds, count in as_mapping(entry.get("response_times")).items():
             times[number(milliseconds) or 0] += int(number(count) or 0)
-        every.update(times)
-        name = f"{text(each, 'method')} {text(each, 'name')}".strip()
-        requests, failed = (number(each.get(of)) or 0 for of in ("num_requests", "num_failures"))
+        all_times.update(times)
+        name = f"{text(entry, 'method')} {text(entry, 'name')}".strip()
+        requests, failed = (
+            number(entry.get(field)) or 0 for field in ("num_requests", "num_failures")
+        )
         endpoints[name] = Numbers(int(requests), int(failed), times_of(times))
-    return Load("Locust", _sum(endpoints.values(), times_of(every)), endpoints)
+    return Load("Locust", _sum(endpoints.values(), times_of(all_times)), endpoints)
 
 
 def is_jmeter(document: Json) -> bool:
-    """Return whether it is `statistics.json` of JMeter's dashboard."""
+    """Return whether the document is the `statistics.json` of a JMeter dashboard."""
     return "sampleCount" in as_mapping(as_mapping(document).get("Total"))
 
 
 def jmeter(document: Json) -> Load:
-    """Read the dashboard's statistics; its percentiles are 90, 95 and 99 unless somebody set others."""
-    found = {name: _sampled(as_mapping(each)) for name, each in as_mapping(document).items()}
-    return Load("JMeter", found.pop("Total"), found)
+    """Parse the dashboard statistics, assuming JMeter's default percentiles of 90, 95 and 99."""
+    endpoints = {name: _sampled(as_mapping(entry)) for name, entry in as_mapping(document).items()}
+    return Load("JMeter", endpoints.pop("Total"), endpoints)
 
 
-def _sampled(of: Facts) -> Numbers:
+def _sampled(stats: Facts) -> Numbers:
     return Numbers(
-        int(number(of.get("sampleCount")) or 0),
-        _count(of.get("errorCount")),
-        _times(of, _OF_JMETER),
-        number(of.get("throughput")),
+        int(number(stats.get("sampleCount")) or 0),
+        _count(stats.get("errorCount")),
+        _times(stats, _OF_JMETER),
+        number(stats.get("throughput")),
     )
 
 
@@ -91,25 +93,26 @@ def _count(value: Json) -> int | None:
 
 
 def is_gatling(document: Json) -> bool:
-    """Return whether it is `stats.json` or `global_stats.json` of Gatling."""
-    members = as_mapping(document)
-    stats = as_mapping(members.get("stats")) or members
+    """Return whether the document is Gatling's `stats.json` or `global_stats.json`."""
+    report = as_mapping(document)
+    stats = as_mapping(report.get("stats")) or report
     return "total" in as_mapping(stats.get("numberOfRequests"))
 
 
 def gatling(document: Json) -> Load:
-    """Read the statistics of all requests, and of each if they are there."""
-    members = as_mapping(document)
-    inside = as_mapping(members.get("contents")).values()
+    """Parse the global statistics and, if present, those of each request."""
+    report = as_mapping(document)
+    requests = as_mapping(report.get("contents")).values()
     endpoints = {
-        text(each, "name"): _measured(as_mapping(as_mapping(each).get("stats"))) for each in inside
+        text(entry, "name"): _measured(as_mapping(as_mapping(entry).get("stats")))
+        for entry in requests
     }
-    return Load("Gatling", _measured(as_mapping(members.get("stats")) or members), endpoints)
+    return Load("Gatling", _measured(as_mapping(report.get("stats")) or report), endpoints)
 
 
-def _measured(of: Facts) -> Numbers:
-    counts = as_mapping(of.get("numberOfRequests"))
-    totals: Facts = {name: as_mapping(each).get("total") for name, each in of.items()}
+def _measured(stats: Facts) -> Numbers:
+    counts = as_mapping(stats.get("numberOfRequests"))
+    totals: Facts = {name: as_mapping(entry).get("total") for name, entry in stats.items()}
     return Numbers(
         int(number(counts.get("total")) or 0),
         _count(counts.get("ko")),
@@ -118,15 +121,15 @@ def _measured(of: Facts) -> Numbers:
     )
 
 
-def in_lines(written: str) -> Load:
-    """Read a table: Locust's `_stats.csv`, or JMeter's results with a line for each request.
+def in_lines(content: str) -> Load:
+    """Parse a CSV report: Locust's `_stats.csv`, or JMeter results with one row per request.
 
-    Spreadsheets save both with other separators and other letters. A number that is none is refused: taken
-    for nothing, it would make a slow or failing run look better.
+    Accepts the delimiters and capitalization that spreadsheets produce. An invalid number is
+    rejected, because treating it as 0 would make a slow or failing run look better.
     """
-    lines = written.splitlines()
-    begins = next((at for at, line in enumerate(lines) if has_columns(line)), 0)
-    lines = lines[begins:]
+    lines = content.splitlines()
+    header_index = next((index for index, line in enumerate(lines) if has_columns(line)), 0)
+    lines = lines[header_index:]
     delimiter = max(_DELIMITERS, key=lines[0].count) if lines else ","
     rows = csv.DictReader(lines, delimiter=delimiter, skipinitialspace=True)
     rows.fieldnames = [_plain(name) for name in rows.fieldnames or ()]
@@ -136,14 +139,14 @@ def in_lines(written: str) -> Load:
         if set(rows.fieldnames) >= _COLUMNS_OF_JMETER:
             return _of_results(row for row in rows if _says_something(row))
     except csv.Error as error:
-        raise EvidenceRejected(f"The table cannot be read: {error}.") from None
+        raise EvidenceRejected(f"The CSV file cannot be parsed: {error}.") from None
     raise EvidenceRejected(
-        "The table is neither Locust's _stats.csv nor a result file of JMeter with its column names."
+        "The CSV file is not a Locust _stats.csv or a JMeter results file with a header row."
     )
 
 
 def has_columns(line: str) -> bool:
-    """Return whether a line names the columns of one of the tables."""
+    """Return whether the line is the header of a Locust or JMeter CSV file."""
     names = {_plain(name) for delimiter in _DELIMITERS for name in line.split(delimiter)}
     return names >= _COLUMNS_OF_LOCUST or names >= _COLUMNS_OF_JMETER
 
@@ -157,18 +160,18 @@ def _says_something(row: Mapping[str, str]) -> bool:
 
 
 def _whole(row: Mapping[str, str], column: str) -> int:
-    """Return a number as the tools write it; 1.010 may be a thousand and ten, or one."""
-    written = (row.get(column) or "").strip()
-    if not written.isdecimal():
+    """Return a column's integer value. Separators are rejected because 1.010 is ambiguous."""
+    value = (row.get(column) or "").strip()
+    if not value.isdecimal():
         raise EvidenceRejected(
-            f"The table has {written[:40] or 'nothing'!r} in the column {column}, which is no whole number. "
-            "Send the file as the tool wrote it."
+            f"The column {column} has the value {value[:40] or 'nothing'!r}, which is not an "
+            "integer. Upload the file exactly as the tool wrote it."
         )
-    return int(written)
+    return int(value)
 
 
 def _locust_times(row: Mapping[str, str]) -> dict[str, float]:
-    """Return the times. Locust writes whole percentiles, so a separator in one is a spreadsheet's."""
+    """Return the response times. Locust writes integer percentiles, so a separator is rejected."""
     for column in _OF_LOCUST:
         if column.endswith("%") and _GROUPED_DIGITS.fullmatch((row.get(column) or "").strip()):
             _whole(row, column)
@@ -184,9 +187,9 @@ def _locust_times(row: Mapping[str, str]) -> dict[str, float]:
 def _requests(rows: Iterable[Mapping[str, str]]) -> Iterator[Mapping[str, str]]:
     """Yield the rows that count as requests.
 
-    A transaction controller's row repeats the requests inside it. With "Generate parent sample" these have
-    no rows of their own, which shows in counts that the other rows cannot account for: then the
-    transaction's rows count instead.
+    A transaction controller's row duplicates the requests it contains. With "Generate parent
+    sample", those requests have no rows of their own. If the other rows cannot account for a
+    transaction's counts, the transaction's rows are used instead.
     """
     transactions = defaultdict(list)
     requests = failures = 0
@@ -207,7 +210,7 @@ def _has_failed(row: Mapping[str, str]) -> bool:
 
 
 def _of_table(rows: Sequence[Mapping[str, str]]) -> Load:
-    found = {
+    endpoints = {
         f"{(row.get('type') or '').strip()} {(row['name'] or '').strip()}".strip(): Numbers(
             _whole(row, "request count"),
             _whole(row, "failure count"),
@@ -216,68 +219,71 @@ def _of_table(rows: Sequence[Mapping[str, str]]) -> Load:
         )
         for row in rows
     }
-    total = found.pop("Aggregated", None)
-    return Load("Locust", total or _sum(found.values(), {}), found)
+    total = endpoints.pop("Aggregated", None)
+    return Load("Locust", total or _sum(endpoints.values(), {}), endpoints)
 
 
 def _of_results(rows: Iterable[Mapping[str, str]]) -> Load:
     times: dict[str, Counter[float]] = defaultdict(Counter)
     failed = Counter[str]()
-    every = Counter[float]()
-    began, ended = float("inf"), 0.0
+    all_times = Counter[float]()
+    started_ms, ended_ms = float("inf"), 0.0
     for row in _requests(rows):
         label, elapsed = row.get("label") or "", _whole(row, "elapsed")
-        at = _milliseconds(row)
-        began, ended = min(began, at), max(ended, at + elapsed)
+        start_ms = _milliseconds(row)
+        started_ms, ended_ms = min(started_ms, start_ms), max(ended_ms, start_ms + elapsed)
         times[label][elapsed] += 1
-        every[elapsed] += 1
+        all_times[elapsed] += 1
         failed[label] += _has_failed(row)
     endpoints = {
-        label: Numbers(of.total(), failed[label], times_of(of)) for label, of in times.items()
+        label: Numbers(histogram.total(), failed[label], times_of(histogram))
+        for label, histogram in times.items()
     }
-    seconds = (ended - began) / 1000 if ended else None
-    return Load("JMeter", _sum(endpoints.values(), times_of(every)), endpoints, seconds)
+    seconds = (ended_ms - started_ms) / 1000 if ended_ms else None
+    return Load("JMeter", _sum(endpoints.values(), times_of(all_times)), endpoints, seconds)
 
 
 def _milliseconds(row: Mapping[str, str]) -> float:
-    """Return when a request began. Seconds taken for milliseconds would be a thousand times the load."""
-    written = (row.get("timestamp") or "").strip()
-    # `timestamp_format=yyyy/MM/dd HH:mm:ss.SSS`, as bin/jmeter.properties proposes.
-    if written.count(":") > 1:
+    """Return a request's start time in milliseconds. Timestamps in seconds are converted."""
+    value = (row.get("timestamp") or "").strip()
+    # `timestamp_format=yyyy/MM/dd HH:mm:ss.SSS`, as suggested in bin/jmeter.properties.
+    if value.count(":") > 1:
         with suppress(ValueError):
-            at = datetime.fromisoformat(written.replace("/", "-"))
+            at = datetime.fromisoformat(value.replace("/", "-"))
             return round(at.replace(tzinfo=at.tzinfo or UTC).timestamp() * 1000)
     count = _whole(row, "timestamp")
     return count * 1000 if count in _SECONDS_SINCE_1970 else count
 
 
-def times_of(counted: Mapping[float, int]) -> dict[str, float]:
-    """Return mean and percentiles of milliseconds and how often each came; nothing for none."""
-    total = sum(counted.values())
+def times_of(histogram: Mapping[float, int]) -> dict[str, float]:
+    """Return the mean and percentiles of a histogram of milliseconds; empty if it has no samples."""
+    total = sum(histogram.values())
     if total <= 0:
         return {}
-    ordered = sorted(counted)
-    until = list(accumulate(counted[each] for each in ordered))
-    mean = sum(each * count for each, count in counted.items()) / total
-    found = {"mean_ms": round(mean, 3)}
-    for name, share in _SHARES.items():
-        wanted = ceil(share * total)
-        found[name] = next(
-            each for each, count in zip(ordered, until, strict=True) if count >= wanted
+    ordered = sorted(histogram)
+    cumulative = list(accumulate(histogram[latency] for latency in ordered))
+    mean = sum(latency * count for latency, count in histogram.items()) / total
+    latencies = {"mean_ms": round(mean, 3)}
+    for name, quantile in _SHARES.items():
+        rank = ceil(quantile * total)
+        latencies[name] = next(
+            latency for latency, count in zip(ordered, cumulative, strict=True) if count >= rank
         )
-    return found
+    return latencies
 
 
 def _times(
-    of: Mapping[str, Json] | Mapping[str, str], names: Mapping[str, str]
+    stats: Mapping[str, Json] | Mapping[str, str], names: Mapping[str, str]
 ) -> dict[str, float]:
-    found = {ours: number(of.get(theirs)) for theirs, ours in names.items()}
-    return {name: value for name, value in found.items() if value is not None}
+    latencies = {fact: number(stats.get(field)) for field, fact in names.items()}
+    return {name: value for name, value in latencies.items() if value is not None}
 
 
-def _sum(each: Iterable[Numbers], times: Mapping[str, float]) -> Numbers:
-    parts = list(each)
-    return Numbers(sum(one.requests for one in parts), sum(one.failed or 0 for one in parts), times)
+def _sum(endpoints: Iterable[Numbers], times: Mapping[str, float]) -> Numbers:
+    parts = list(endpoints)
+    return Numbers(
+        sum(stats.requests for stats in parts), sum(stats.failed or 0 for stats in parts), times
+    )
 
 
 IN_JSON: Final = ((is_locust, locust), (is_jmeter, jmeter), (is_gatling, gatling))

@@ -1,4 +1,4 @@
-"""What a load test comes down to, whichever tool ran it."""
+"""Tool-independent representation of a load test result."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -8,11 +8,12 @@ TIMES = ("mean_ms", "median_ms", "p90_ms", "p95_ms", "p99_ms", "max_ms")
 
 @dataclass(frozen=True, slots=True)
 class Numbers:
-    """Of all requests, or of one address.
+    """Statistics for all requests or for one endpoint.
 
     Attributes:
-        failed: None where the report does not count failures.
-        times: only those that the tool wrote; percentiles cannot be made of percentiles.
+        failed: None if the report does not count failures.
+        times: only the response times that the tool reported; percentiles cannot be derived from
+            other percentiles.
     """
 
     requests: int
@@ -23,14 +24,14 @@ class Numbers:
 
 @dataclass(slots=True)
 class Load:
-    """One run."""
+    """The result of one load test run."""
 
     tool: str
     total: Numbers
     endpoints: Mapping[str, Numbers] = field(default_factory=dict)
     seconds: float | None = None
     checks: tuple[int, int] | None = None
-    """Passed and failed."""
+    """Numbers of passed and failed checks."""
     thresholds: tuple[int, int] | None = None
-    """Held and crossed; None where the report has none."""
+    """Numbers of passed and failed thresholds; None if the report has none."""
     holds_secrets: bool = False

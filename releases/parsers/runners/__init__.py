@@ -1,4 +1,4 @@
-"""Reports that test runners write in forms of their own: one file for each, listed here."""
+"""Readers for the native report formats of test runners, one module per runner."""
 
 from collections.abc import Callable, Mapping
 from typing import Final
@@ -18,7 +18,7 @@ IN_XML: Final[Mapping[str, Callable[[Element], Ran]]] = {
     "TestRun": trx,
     "robot": robot,
 }
-"""The name of the outermost element → its reader."""
+"""Reader by XML root element name."""
 LEFT_OUT_OF_XML: Final = {"robot": LEFT_OUT}
 _IN_JSON: Final[tuple[Runner, ...]] = (
     playwright.READER,
@@ -33,6 +33,6 @@ _IN_JSON: Final[tuple[Runner, ...]] = (
 
 
 def runner_of(document: Json) -> Runner | None:
-    """Return whose report it is; None where nobody or several know it."""
-    found = [each for each in _IN_JSON if each.recognises(document)]
-    return found[0] if len(found) == 1 else None
+    """Return the reader for a JSON report, or None unless exactly one matches."""
+    matches = [reader for reader in _IN_JSON if reader.recognizes(document)]
+    return matches[0] if len(matches) == 1 else None

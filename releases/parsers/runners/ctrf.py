@@ -1,4 +1,4 @@
-"""Common Test Report Format (`ctrf-io/ctrf` schema), and in-toto's test results, which name tests only."""
+"""Readers for the Common Test Report Format (`ctrf-io/ctrf` schema) and in-toto test results."""
 
 from collections.abc import Mapping
 from datetime import UTC, datetime
@@ -24,7 +24,7 @@ _LISTS: Final = {
 }
 
 
-def _recognises(document: Json) -> bool:
+def _recognizes(document: Json) -> bool:
     results = as_mapping(document).get("results")
     return isinstance(results, Mapping) and {"summary", "tests"} <= results.keys()
 
@@ -33,11 +33,11 @@ def _read(document: Json) -> Ran:
     results = as_mapping(as_mapping(document)["results"])
     summary = as_mapping(results.get("summary"))
     start, stop = (number(summary.get(name)) or 0 for name in ("start", "stop"))
-    began = datetime.fromtimestamp(max(0, min(start / 1000, 2**32)), UTC).isoformat()
+    started_at = datetime.fromtimestamp(max(0, min(start / 1000, 2**32)), UTC).isoformat()
     return Ran(
-        [_test(each) for each in objects(results.get("tests"))],
+        [_test(test) for test in objects(results.get("tests"))],
         text(results, "tool", "name"),
-        began if start else "",
+        started_at if start else "",
         max(0, stop - start) / 1000,
         says_failed=bool(number(summary.get("failed"))),
         records_retries=True,
@@ -46,35 +46,37 @@ def _read(document: Json) -> Ran:
 
 def _test(test: Facts) -> Test:
     suite = test.get("suite")
-    place = suite if isinstance(suite, str) else " > ".join(texts(suite))
+    location = suite if isinstance(suite, str) else " > ".join(texts(suite))
     verdict = _VERDICTS.get(text(test, "status"), Verdict.ERROR)
     retries = int(number(test.get("retries")) or 0)
     is_flaky = verdict == Verdict.PASSED and (test.get("flaky") is True or retries > 0)
     return Test(
-        place or text(test, "filePath"),
+        location or text(test, "filePath"),
         text(test, "name"),
         verdict,
         text(test, "message"),
         max(1, retries) if is_flaky else 0,
-        text(test, "filePath") if place else "",
+        text(test, "filePath") if location else "",
     )
 
 
 def _is_in_toto(document: Json) -> bool:
-    members = as_mapping(document)
-    return "result" in members and any(name in members for name in _LISTS)
+    report = as_mapping(document)
+    return "result" in report and any(name in report for name in _LISTS)
 
 
 def _read_in_toto(document: Json) -> Ran:
-    members = as_mapping(document)
+    report = as_mapping(document)
     tests = [
         Test("", name, verdict)
-        for listed, verdict in _LISTS.items()
-        for name in texts(members.get(listed))
+        for field, verdict in _LISTS.items()
+        for name in texts(report.get(field))
     ]
-    failed = members.get("result") == "FAILED" and not members.get("failedTests")
-    return Ran(tests, failure="The tests failed, and none is named that did." if failed else "")
+    failed = report.get("result") == "FAILED" and not report.get("failedTests")
+    return Ran(
+        tests, failure="The run failed, but the report lists no failed tests." if failed else ""
+    )
 
 
-READER: Final = Runner("CTRF", _recognises, _read)
+READER: Final = Runner("CTRF", _recognizes, _read)
 READER_OF_IN_TOTO: Final = Runner("in-toto test results", _is_in_toto, _read_in_toto)

@@ -1,4 +1,4 @@
-"""The `json` of Cucumber (`cucumber/cucumber-json-schema`) and of Behave (`behave/formatter/json.py`)."""
+"""Reader for Cucumber JSON (`cucumber/cucumber-json-schema`) and Behave (`behave/formatter/json.py`)."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -11,7 +11,7 @@ from releases.parsers.runners.port import Ran, Runner, Test
 from releases.parsers.values import number, objects, text, texts
 
 _NANOSECONDS: Final = 1e9
-#: A step that nobody has written (`undefined`) fails the run since Cucumber 7, and so it does here.
+# An `undefined` step counts as a failure, as it does in Cucumber 7 and later.
 _VERDICTS: Final = {
     "passed": Verdict.PASSED,
     "failed": Verdict.FAILED,
@@ -23,22 +23,25 @@ _VERDICTS: Final = {
 }
 
 
-def _recognises(document: Json) -> bool:
+def _recognizes(document: Json) -> bool:
     features = list(objects(document))
-    return bool(features) and all({"keyword", "name"} <= each.keys() for each in features)
+    return bool(features) and all({"keyword", "name"} <= feature.keys() for feature in features)
 
 
 def _read(document: Json) -> Ran:
     features = list(objects(document))
     steps = [
-        step for each in features for one in objects(each.get("elements")) for step in _steps(one)
+        step
+        for feature in features
+        for scenario in objects(feature.get("elements"))
+        for step in _steps(scenario)
     ]
-    spent = sum(number(_result(step).get("duration")) or 0 for step in steps)
-    is_behave = any("location" in each for each in features)
+    duration = sum(number(_result(step).get("duration")) or 0 for step in steps)
+    is_behave = any("location" in feature for feature in features)
     return Ran(
-        [test for each in features for test in _scenarios(each)],
-        seconds=spent if is_behave else spent / _NANOSECONDS,
-        # Behave marks features and scenarios whose hooks failed, and no step.
+        [test for feature in features for test in _scenarios(feature)],
+        seconds=duration if is_behave else duration / _NANOSECONDS,
+        # When a hook fails, Behave marks the feature or scenario but no step.
         says_failed=any(
             text(part, "status") in {"failed", "error", "hook_error"}
             for feature in features
@@ -48,24 +51,26 @@ def _read(document: Json) -> Ran:
 
 
 def _scenarios(feature: Facts) -> Iterator[Test]:
-    """Yield the scenarios; a background has no verdict of its own, and its steps belong to the next one."""
-    place, before = text(feature, "name"), list[Facts]()
+    """Yield the scenarios. A background's steps count toward the scenario that follows it."""
+    location, background_steps = text(feature, "name"), list[Facts]()
     file = text(feature, "uri") or text(feature, "location").rpartition(":")[0]
-    for each in objects(feature.get("elements")):
-        if text(each, "type") == "background":
-            before = _steps(each)
+    for element in objects(feature.get("elements")):
+        if text(element, "type") == "background":
+            background_steps = _steps(element)
             continue
-        yield replace(_test(place, text(each, "name"), [*before, *_steps(each)]), file=file)
-        before = []
+        yield replace(
+            _test(location, text(element, "name"), [*background_steps, *_steps(element)]), file=file
+        )
+        background_steps = []
 
 
-def _test(place: str, name: str, steps: list[Facts]) -> Test:
-    ended = [(_verdict(step), step) for step in steps]
-    bad = next((pair for pair in ended if pair[0].is_bad), None)
-    if bad:
-        return Test(place, name, bad[0], _why(bad[1]))
-    skipped = not ended or any(verdict == Verdict.SKIPPED for verdict, _ in ended)
-    return Test(place, name, Verdict.SKIPPED if skipped else Verdict.PASSED)
+def _test(location: str, name: str, steps: list[Facts]) -> Test:
+    results = [(_verdict(step), step) for step in steps]
+    failure = next((pair for pair in results if pair[0].is_bad), None)
+    if failure:
+        return Test(location, name, failure[0], _why(failure[1]))
+    skipped = not results or any(verdict == Verdict.SKIPPED for verdict, _ in results)
+    return Test(location, name, Verdict.SKIPPED if skipped else Verdict.PASSED)
 
 
 def _steps(scenario: Facts) -> list[Facts]:
@@ -73,8 +78,8 @@ def _steps(scenario: Facts) -> list[Facts]:
 
 
 def _result(step: Facts) -> Facts:
-    found = step.get("result")
-    return found if isinstance(found, dict) else {}
+    result = step.get("result")
+    return result if isinstance(result, dict) else {}
 
 
 def _verdict(step: Facts) -> Verdict:
@@ -84,9 +89,9 @@ def _verdict(step: Facts) -> Verdict:
 
 
 def _why(step: Facts) -> str:
-    said = _result(step).get("error_message")
-    words = said if isinstance(said, str) else " ".join(texts(said))
-    return words or f"{text(step, 'name')}: {text(_result(step), 'status')}"
+    error = _result(step).get("error_message")
+    message = error if isinstance(error, str) else " ".join(texts(error))
+    return message or f"{text(step, 'name')}: {text(_result(step), 'status')}"
 
 
-READER: Final = Runner("Cucumber and Behave", _recognises, _read)
+READER: Final = Runner("Cucumber and Behave", _recognizes, _read)

@@ -1,4 +1,4 @@
-"""Cypress and Mocha: mochawesome's report (`src/mochawesome.js`), and what `cypress.run()` returns."""
+"""Readers for mochawesome reports (`src/mochawesome.js`) and the result of `cypress.run()`."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -12,7 +12,8 @@ from releases.parsers.runners.port import Ran, Runner, Test
 from releases.parsers.values import number, objects, text, texts
 
 _DEEPEST: Final = 64
-#: What Mocha calls pending was not to run; what it calls skipped could not, since a hook before it failed.
+# In Mocha, `pending` means intentionally skipped. `skipped` means that a hook failed, which is an
+# error.
 _VERDICTS: Final = {
     "passed": Verdict.PASSED,
     "failed": Verdict.FAILED,
@@ -21,17 +22,17 @@ _VERDICTS: Final = {
 
 
 def _is_mochawesome(document: Json) -> bool:
-    members = as_mapping(document)
-    return {"stats", "results"} <= members.keys() and "passes" in as_mapping(members["stats"])
+    report = as_mapping(document)
+    return {"stats", "results"} <= report.keys() and "passes" in as_mapping(report["stats"])
 
 
 def _read(document: Json) -> Ran:
-    members = as_mapping(document)
-    stats = as_mapping(members.get("stats"))
+    report = as_mapping(document)
+    stats = as_mapping(report.get("stats"))
     return Ran(
         [
             replace(test, file=text(suite, "file"))
-            for suite in objects(members.get("results"))
+            for suite in objects(report.get("results"))
             for test in _tests(suite, "", _DEEPEST)
         ],
         # `other` counts failed hooks.
@@ -41,26 +42,26 @@ def _read(document: Json) -> Ran:
     )
 
 
-def _tests(suite: Facts, above: str, levels: int) -> Iterator[Test]:
-    place = " > ".join(filter(None, (above, text(suite, "title")))) or text(suite, "file")
+def _tests(suite: Facts, parent_path: str, levels: int) -> Iterator[Test]:
+    location = " > ".join(filter(None, (parent_path, text(suite, "title")))) or text(suite, "file")
     for test in objects(suite.get("tests")):
         verdict = _VERDICTS.get(text(test, "state"), Verdict.ERROR)
         if test.get("pending") is True:
             verdict = Verdict.SKIPPED
-        yield Test(place, text(test, "title"), verdict, text(test, "err", "message"))
-    for inner in objects(suite.get("suites")) if levels else ():
-        yield from _tests(inner, place, levels - 1)
+        yield Test(location, text(test, "title"), verdict, text(test, "err", "message"))
+    for child in objects(suite.get("suites")) if levels else ():
+        yield from _tests(child, location, levels - 1)
 
 
 def _is_of_module(document: Json) -> bool:
-    members = as_mapping(document)
-    return {"totalTests", "runs"} <= members.keys() or (
-        members.get("status") == "failed" and {"failures", "message"} <= members.keys()
+    report = as_mapping(document)
+    return {"totalTests", "runs"} <= report.keys() or (
+        report.get("status") == "failed" and {"failures", "message"} <= report.keys()
     )
 
 
 def _read_of_module(document: Json) -> Ran:
-    members = as_mapping(document)
+    report = as_mapping(document)
     tests = [
         Test(
             text(run, "spec", "name"),
@@ -69,18 +70,18 @@ def _read_of_module(document: Json) -> Ran:
             text(test, "displayError"),
             max(0, len(as_list(test.get("attempts"))) - 1) if test.get("state") == "passed" else 0,
         )
-        for run in objects(members.get("runs"))
+        for run in objects(report.get("runs"))
         for test in objects(run.get("tests"))
     ]
-    failure = "" if "runs" in members else f"Cypress did not run: {text(members, 'message')}"
-    seconds = (number(members.get("totalDuration")) or 0) / 1000
+    failure = "" if "runs" in report else f"Cypress did not run: {text(report, 'message')}"
+    seconds = (number(report.get("totalDuration")) or 0) / 1000
     return Ran(
         tests,
-        began=text(members, "startedTestsAt"),
+        began=text(report, "startedTestsAt"),
         seconds=seconds,
         failure=failure,
-        says_failed=bool(number(members.get("totalFailed")))
-        or any(run.get("error") for run in objects(members.get("runs"))),
+        says_failed=bool(number(report.get("totalFailed")))
+        or any(run.get("error") for run in objects(report.get("runs"))),
         records_retries=True,
     )
 

@@ -1,4 +1,4 @@
-"""NUnit, xUnit.net and Visual Studio's TRX: XML of the three runners of .NET. Pester writes that of NUnit 2.
+"""Readers for .NET test results: NUnit, xUnit.net and Visual Studio TRX. Pester writes NUnit 2 XML.
 
 Sources: `nunit/docs` Test-Result-XML-Format, `pester/Pester` schemas/NUnit2, `xunit/xunit.net`
 format-xml-v2 and -v3, `microsoft/vstest` TrxLogger.
@@ -32,7 +32,7 @@ _XUNIT: Final = {
     "NotRun": Verdict.SKIPPED,
 }
 _GROUPS: Final = frozenset({"collection", "class"})
-"""What tests of xUnit.net stand in; the latter in version 1."""
+"""Elements that contain xUnit.net tests. Version 1 uses `class`."""
 _TRX: Final = {
     "Passed": Verdict.PASSED,
     "PassedButRunAborted": Verdict.PASSED,
@@ -47,12 +47,12 @@ _PARTS_OF_A_TIME: Final = (3600, 60, 1)
 
 
 def nunit(root: Element) -> Ran:
-    """Read `<test-run>`; what is inconclusive has no verdict and counts as an error."""
+    """Parse an NUnit 3 `<test-run>`. Inconclusive tests count as errors."""
     seconds = seconds_in({"time": root.attributes.get("duration", "")}) or 0
-    began = root.attributes.get("start-time", "")
+    started_at = root.attributes.get("start-time", "")
     return Ran(
         list(_cases(root)),
-        began=began,
+        began=started_at,
         seconds=seconds,
         says_failed=root.attributes.get("result", "").startswith("Failed")
         or _declares_failures(root),
@@ -63,21 +63,23 @@ def _declares_failures(totals: Element) -> bool:
     return any(number(totals.attributes.get(name)) for name in _FAILED_TOTALS)
 
 
-def _cases(of: Element) -> Iterator[Test]:
-    for child in of.children:
+def _cases(parent: Element) -> Iterator[Test]:
+    for child in parent.children:
         if child.name == "test-case":
-            said = child.attributes
-            verdict = _NUNIT.get(said.get("result", ""), Verdict.ERROR)
-            if verdict == Verdict.FAILED and said.get("label") in {"Error", "Invalid"}:
+            attributes = child.attributes
+            verdict = _NUNIT.get(attributes.get("result", ""), Verdict.ERROR)
+            if verdict == Verdict.FAILED and attributes.get("label") in {"Error", "Invalid"}:
                 verdict = Verdict.ERROR
-            name = said.get("name", "")
-            yield Test(said.get("classname", ""), name, verdict, child.said("failure", "message"))
+            name = attributes.get("name", "")
+            yield Test(
+                attributes.get("classname", ""), name, verdict, child.said("failure", "message")
+            )
         elif child.name == "test-suite":
             yield from _cases(child)
 
 
 def nunit_2(root: Element) -> Ran:
-    """Read `<test-results>`, whose suites have their children in a `<results>` of their own."""
+    """Parse an NUnit 2 `<test-results>`, in which suites nest their children in `<results>`."""
     seconds = seconds_in(root.first("test-suite").attributes) or 0
     failed = root.first("test-suite").attributes.get("result") in {"Failure", "Error"}
     return Ran(
@@ -85,18 +87,18 @@ def nunit_2(root: Element) -> Ran:
     )
 
 
-def _cases_of_2(of: Element) -> Iterator[Test]:
-    for child in of.children:
+def _cases_of_2(parent: Element) -> Iterator[Test]:
+    for child in parent.children:
         if child.name == "test-case":
-            said = child.attributes
-            verdict = _NUNIT_2.get(said.get("result", ""), Verdict.ERROR)
-            yield Test("", said.get("name", ""), verdict, child.said("failure", "message"))
+            attributes = child.attributes
+            verdict = _NUNIT_2.get(attributes.get("result", ""), Verdict.ERROR)
+            yield Test("", attributes.get("name", ""), verdict, child.said("failure", "message"))
         else:
             yield from _cases_of_2(child)
 
 
 def xunit(root: Element) -> Ran:
-    """Read `<assemblies>`, or the only one; errors beside tests are those of fixtures and of the runner."""
+    """Parse `<assemblies>` or a single `<assembly>`. Fixture and runner errors count as tests."""
     tests: list[Test] = []
     seconds = 0.0
     assemblies = [root] if root.name == "assembly" else list(root.each("assembly"))
@@ -127,37 +129,38 @@ def xunit(root: Element) -> Ran:
 
 
 def trx(root: Element) -> Ran:
-    """Read `<TestRun>`."""
+    """Parse a TRX `<TestRun>`."""
     classes = {
         unit.attributes.get("id", ""): unit.first("TestMethod").attributes.get("className", "")
         for unit in root.first("TestDefinitions").children
     }
-    results = [each for each in root.first("Results").children if each.name.endswith("Result")]
-    said = root.first("ResultSummary").attributes.get("outcome", "")
+    results = [child for child in root.first("Results").children if child.name.endswith("Result")]
+    outcome = root.first("ResultSummary").attributes.get("outcome", "")
     times = root.first("Times").attributes
     return Ran(
-        [_result(each, classes) for each in results],
+        [_result(result, classes) for result in results],
         began=times.get("start", ""),
-        seconds=sum(_seconds(each.attributes.get("duration", "")) for each in results),
-        failure="" if said in _FINISHED else f"The run did not finish: {said}.",
-        says_failed=said == "Failed" or _declares_failures(root.first("ResultSummary", "Counters")),
+        seconds=sum(_seconds(result.attributes.get("duration", "")) for result in results),
+        failure="" if outcome in _FINISHED else f"The run did not finish: {outcome}.",
+        says_failed=outcome == "Failed"
+        or _declares_failures(root.first("ResultSummary", "Counters")),
     )
 
 
 def _result(result: Element, classes: Mapping[str, str]) -> Test:
-    said = result.attributes
+    attributes = result.attributes
     return Test(
-        classes.get(said.get("testId", ""), ""),
-        said.get("testName", ""),
-        _TRX.get(said.get("outcome", ""), Verdict.ERROR),
+        classes.get(attributes.get("testId", ""), ""),
+        attributes.get("testName", ""),
+        _TRX.get(attributes.get("outcome", ""), Verdict.ERROR),
         result.said("Output", "ErrorInfo", "Message"),
     )
 
 
-def _seconds(written: str) -> float:
-    """Return the seconds of `00:00:01.25`."""
+def _seconds(duration: str) -> float:
+    """Convert a duration such as `00:00:01.25` to seconds."""
     try:
-        parts = [float(part) for part in written.split(":")]
+        parts = [float(part) for part in duration.split(":")]
     except ValueError:
         return 0
     return sum(part * factor for part, factor in zip(parts, _PARTS_OF_A_TIME, strict=False))

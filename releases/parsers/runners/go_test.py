@@ -1,4 +1,4 @@
-"""Go: `go test -json`, an event on each line (`golang/go` src/cmd/test2json, `go doc test2json`)."""
+"""Reader for `go test -json`, which writes one event per line (`go doc test2json`)."""
 
 import re
 from collections import defaultdict
@@ -17,16 +17,16 @@ from releases.parsers.values import number, text
 BEGINS: Final = re.compile(r'\s*\{"(?:Time|Action|ImportPath)":"')
 _VERDICTS: Final = {"pass": Verdict.PASSED, "fail": Verdict.FAILED, "skip": Verdict.SKIPPED}
 _FRAME: Final = ("=== ", "--- ")
-"""Lines in which Go says only what the events say too."""
+"""Prefixes of output lines that only repeat information from the events."""
 
 
 @dataclass(slots=True)
 class _Package:
-    """What is known of a package so far.
+    """The state of a package while its events are read.
 
     Attributes:
-        running: test → what it has printed.
-        tries: test → how its runs ended, each with what it printed.
+        running: output so far, by name of the unfinished test.
+        attempts: verdict and output of each finished attempt, by test name.
     """
 
     running: dict[str, str] = field(default_factory=lambda: defaultdict(str))
@@ -38,17 +38,17 @@ class _Package:
 
 
 def is_event(document: Facts) -> bool:
-    """Return whether it is the first of such events."""
+    """Return whether the object is a `go test -json` event."""
     return "Action" in document and ("Package" in document or "ImportPath" in document)
 
 
 def go_test(events: Iterable[Json]) -> Ran:
-    """Read the events; packages run at the same time, so that their events are mixed."""
+    """Parse the events. Packages run in parallel, so their events are interleaved."""
     packages: dict[str, _Package] = defaultdict(_Package)
-    began = ""
+    started_at = ""
     for event in map(as_mapping, events):
-        began = began or text(event, "Time")
-        # Before Go 1.24 what the compiler said is not in the report at all.
+        started_at = started_at or text(event, "Time")
+        # Before Go 1.24, compiler output is not included in the report.
         name = text(event, "Package") or text(event, "ImportPath").partition(" ")[0]
         _take(packages[name], event)
     tests = [test for name, package in packages.items() for test in _tests(name, package)]
@@ -59,9 +59,9 @@ def go_test(events: Iterable[Json]) -> Ran:
     ]
     return Ran(
         tests,
-        began=began,
-        seconds=max((each.seconds for each in packages.values()), default=0),
-        failure=f"The report is cut off: package {unfinished[0]} has no result."
+        began=started_at,
+        seconds=max((package.seconds for package in packages.values()), default=0),
+        failure=f"The report is truncated: package {unfinished[0]} has no result."
         if unfinished
         else "",
         records_retries=True,
@@ -86,21 +86,21 @@ def _take(package: _Package, event: Facts) -> None:
 
 
 def _tests(name: str, package: _Package) -> Iterator[Test]:
-    """Yield each test as it ended in the end; one that never ended took its package with it."""
-    is_explained = False
-    for test, printed in package.running.items():
-        is_explained = True
-        yield Test(name, test, Verdict.ERROR, printed or package.said or "It did not end.")
-    for test, tries in package.tries.items():
-        *before, (verdict, printed) = tries
-        if before and all(each.is_bad for each, _ in before):
-            before, failed = [], len(before)
+    """Yield each test's final result. A test that never finished crashed its package."""
+    has_failed_test = False
+    for test, output in package.running.items():
+        has_failed_test = True
+        yield Test(name, test, Verdict.ERROR, output or package.said or "It did not end.")
+    for test, attempts in package.tries.items():
+        *earlier, (verdict, output) = attempts
+        if earlier and all(attempt_verdict.is_bad for attempt_verdict, _ in earlier):
+            earlier, failed = [], len(earlier)
         else:
             failed = 0
-        for each, said in (*before, (verdict, printed)):
-            is_explained |= each.is_bad
-            yield Test(name, test, each, said, failed)
-    if package.failed and not is_explained:
+        for attempt_verdict, attempt_output in (*earlier, (verdict, output)):
+            has_failed_test |= attempt_verdict.is_bad
+            yield Test(name, test, attempt_verdict, attempt_output, failed)
+    if package.failed and not has_failed_test:
         yield Test(
             name,
             "the package",

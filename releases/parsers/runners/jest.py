@@ -1,4 +1,4 @@
-"""Jest and Vitest: `--json --outputFile` (`jestjs/jest` jest-test-result/src/formatTestResults.ts)."""
+"""Reader for Jest and Vitest `--json` output (jest-test-result/src/formatTestResults.ts)."""
 
 from collections.abc import Iterator
 from datetime import UTC, datetime
@@ -22,42 +22,42 @@ _VERDICTS: Final = {
 _FAILED_TOTALS: Final = ("numFailedTests", "numFailedTestSuites", "numRuntimeErrorTestSuites")
 
 
-def _recognises(document: Json) -> bool:
+def _recognizes(document: Json) -> bool:
     return {"numTotalTests", "testResults"} <= as_mapping(document).keys()
 
 
 def _read(document: Json) -> Ran:
-    members = as_mapping(document)
-    files = list(objects(members.get("testResults")))
-    start = (number(members.get("startTime")) or 0) / 1000
-    ends = [(number(each.get("endTime")) or 0) / 1000 for each in files]
+    report = as_mapping(document)
+    files = list(objects(report.get("testResults")))
+    start = (number(report.get("startTime")) or 0) / 1000
+    end_times = [(number(file.get("endTime")) or 0) / 1000 for file in files]
     return Ran(
         [test for file in files for test in _tests(file)],
         began=datetime.fromtimestamp(max(0, min(start, 2**32)), UTC).isoformat() if start else "",
-        seconds=max(0, max(ends, default=start) - start),
-        failure="The run was interrupted." if members.get("wasInterrupted") is True else "",
-        says_failed=members.get("success") is False
-        or any(number(members.get(total)) for total in _FAILED_TOTALS),
+        seconds=max(0, max(end_times, default=start) - start),
+        failure="The run was interrupted." if report.get("wasInterrupted") is True else "",
+        says_failed=report.get("success") is False
+        or any(number(report.get(total)) for total in _FAILED_TOTALS),
         records_retries=True,
     )
 
 
 def _tests(file: Facts) -> Iterator[Test]:
-    """Yield the tests of a file; a file that failed outside its tests counts as one error."""
-    place = text(file, "name")
+    """Yield a file's tests. A file that failed outside its tests counts as one error."""
+    location = text(file, "name")
     tests = list(objects(file.get("assertionResults")))
     if text(file, "status") == "failed" and all(test.get("status") != "failed" for test in tests):
-        yield Test(place, "the file", Verdict.ERROR, text(file, "message"), is_place=True)
-    for each in tests:
-        verdict = _VERDICTS.get(text(each, "status"), Verdict.ERROR)
-        tries = int(number(each.get("invocations")) or 1)
+        yield Test(location, "the file", Verdict.ERROR, text(file, "message"), is_place=True)
+    for test in tests:
+        verdict = _VERDICTS.get(text(test, "status"), Verdict.ERROR)
+        attempts = int(number(test.get("invocations")) or 1)
         yield Test(
-            place,
-            " > ".join((*texts(each.get("ancestorTitles")), text(each, "title"))),
+            location,
+            " > ".join((*texts(test.get("ancestorTitles")), text(test, "title"))),
             verdict,
-            next(iter(texts(each.get("failureMessages"))), ""),
-            max(0, tries - 1) if verdict == Verdict.PASSED else 0,
+            next(iter(texts(test.get("failureMessages"))), ""),
+            max(0, attempts - 1) if verdict == Verdict.PASSED else 0,
         )
 
 
-READER: Final = Runner("Jest and Vitest", _recognises, _read)
+READER: Final = Runner("Jest and Vitest", _recognizes, _read)

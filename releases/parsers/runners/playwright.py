@@ -1,4 +1,4 @@
-"""Playwright: `--reporter=json` (`packages/playwright/types/testReporter.d.ts`, `reporters/json.ts`)."""
+"""Reader for Playwright's `--reporter=json` (`types/testReporter.d.ts`, `reporters/json.ts`)."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -19,21 +19,21 @@ _VERDICTS: Final = {
 }
 
 
-def _recognises(document: Json) -> bool:
-    members = as_mapping(document)
-    return {"config", "suites"} <= members.keys() and "errors" in members
+def _recognizes(document: Json) -> bool:
+    report = as_mapping(document)
+    return {"config", "suites"} <= report.keys() and "errors" in report
 
 
 def _read(document: Json) -> Ran:
-    members = as_mapping(document)
-    stats = as_mapping(members.get("stats"))
-    errors = list(objects(members.get("errors")))
-    said = text(errors[0], "message") if errors else ""
+    report = as_mapping(document)
+    stats = as_mapping(report.get("stats"))
+    errors = list(objects(report.get("errors")))
+    error_message = text(errors[0], "message") if errors else ""
     return Ran(
-        [test for suite in objects(members.get("suites")) for test in _tests(suite, "", _DEEPEST)],
+        [test for suite in objects(report.get("suites")) for test in _tests(suite, "", _DEEPEST)],
         began=text(stats, "startTime"),
         seconds=(number(stats.get("duration")) or 0) / 1000,
-        failure=f"Playwright could not run everything: {said or 'it does not say why'}"
+        failure=f"Playwright could not run all tests: {error_message or 'no reason given'}"
         if errors
         else "",
         says_failed=bool(number(stats.get("unexpected"))),
@@ -42,24 +42,24 @@ def _read(document: Json) -> Ran:
     )
 
 
-def _tests(suite: Facts, above: str, levels: int) -> Iterator[Test]:
-    place = " > ".join(filter(None, (above, text(suite, "title"))))
+def _tests(suite: Facts, parent_path: str, levels: int) -> Iterator[Test]:
+    location = " > ".join(filter(None, (parent_path, text(suite, "title"))))
     for spec in objects(suite.get("specs")):
         for test in objects(spec.get("tests")):
             results = list(objects(test.get("results")))
             status = text(test, "status")
             if results and results[-1].get("status") == "interrupted":
-                status = "interrupted"  # Playwright files it under skipped
+                status = "interrupted"  # Playwright reports these as skipped
             name = f"{text(spec, 'title')} {text(test, 'projectName')}".strip()
             yield Test(
-                place,
+                location,
                 name,
                 _VERDICTS.get(status, Verdict.ERROR),
-                next((text(each, "error", "message") for each in reversed(results)), ""),
+                next((text(result, "error", "message") for result in reversed(results)), ""),
                 len(results) - 1 if status == "flaky" else 0,
             )
-    for inner in objects(as_list(suite.get("suites"))) if levels else ():
-        yield from _tests(inner, place, levels - 1)
+    for child in objects(as_list(suite.get("suites"))) if levels else ():
+        yield from _tests(child, location, levels - 1)
 
 
-READER: Final = Runner("Playwright", _recognises, _read)
+READER: Final = Runner("Playwright", _recognizes, _read)

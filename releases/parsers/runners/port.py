@@ -1,4 +1,4 @@
-"""What a test runner's own report comes down to."""
+"""Runner-independent representation of a test report."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
@@ -14,13 +14,14 @@ from releases.parsers.junit_tally import Tally, Try, Verdict
 
 @dataclass(frozen=True, slots=True)
 class Test:
-    """One test as its last try ended.
+    """A test with the result of its last attempt.
 
     Attributes:
-        place: the file, class or suite that it is in.
-        failed_before: how many tries before the last one failed.
-        file: the source file or assembly, where `place` does not name it.
-        is_place: whether it stands for a failure of the whole place, which any rerun of that place replaces.
+        location: the file, class or suite that contains the test.
+        failed_before: number of failed attempts before the last one.
+        file: the source file or assembly, if `location` does not identify it.
+        is_location_failure: whether the whole location failed. Any rerun of that location replaces
+            it.
     """
 
     place: str
@@ -34,14 +35,14 @@ class Test:
 
 @dataclass(slots=True)
 class Ran:
-    """One report.
+    """The results in a test runner's native report.
 
     Attributes:
-        began: as the tool writes it, in RFC 3339.
-        failure: a sentence, where the tool says that the run did not finish or did not begin.
-        says_failed: whether the tool's own verdict or totals say that the run failed.
-        records_retries: whether the format shows tests that passed only when they were retried.
-        holds_secrets: whether the tool writes the environment or its configuration into the report.
+        started_at: the start time as the tool wrote it, in RFC 3339 format.
+        failure: an error message if the run did not start or finish.
+        reports_failure: whether the tool's own status or totals indicate a failure.
+        records_retries: whether the format shows tests that passed only on retry.
+        holds_secrets: whether the tool writes its environment or configuration into the report.
     """
 
     tests: Sequence[Test]
@@ -54,15 +55,15 @@ class Ran:
     holds_secrets: bool = False
 
     def tally(self) -> Tally:
-        """Return the counts. Tests that only share their name are several tests."""
+        """Count the tests. Tests with the same name count separately."""
         if len(self.tests) > MOST_TESTS:
             raise EvidenceRejected(f"The report has more than {MOST_TESTS} tests.")
         tally = Tally(root_seconds=round(self.seconds, 3), is_timed=self.seconds > 0)
-        for number, test in enumerate(self.tests):
+        for index, test in enumerate(self.tests):
             name = clip(f"{test.place}.{test.name}" if test.place else test.name, LONGEST_NAME)
             message = clip(test.message, LONGEST_MESSAGE)
             names = (test.place,) if test.is_place else (test.file, test.place, test.name)
-            key = (number << 64) + id_of(*names)
+            key = (index << 64) + id_of(*names)
             tally.take(
                 {key: [Try(test.verdict, name, message, test.failed_before)]},
                 hides_failed_tries=False,
@@ -70,20 +71,23 @@ class Ran:
         return tally
 
     def runs(self, tally: Tally) -> Runs:
-        """Return what later reports are compared with."""
-        began = began_at({"timestamp": self.began}) or 0
-        places = frozenset(id_of(place) for place in {test.place for test in self.tests} if place)
-        return Runs(began, began + self.seconds, 0, tally.ran, places)
+        """Return the record that later reports are compared with."""
+        started_at = began_at({"timestamp": self.began}) or 0
+        location_ids = frozenset(
+            id_of(location) for location in {test.place for test in self.tests} if location
+        )
+        return Runs(started_at, started_at + self.seconds, 0, tally.ran, location_ids)
 
 
 @dataclass(frozen=True, slots=True)
 class Runner:
-    """One form of report.
+    """Reader for one JSON report format.
 
     Attributes:
-        recognises: whether a document is of this form; narrow enough that no other form says yes too.
+        recognizes: returns whether a document is in this format. It must not match any other
+            format.
     """
 
     name: str
-    recognises: Callable[[Json], bool] = field(repr=False)
+    recognizes: Callable[[Json], bool] = field(repr=False)
     read: Callable[[Json], Ran] = field(repr=False)

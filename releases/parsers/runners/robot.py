@@ -1,4 +1,4 @@
-"""Robot Framework: `output.xml` (`robotframework/doc/schema/result.xsd`)."""
+"""Reader for Robot Framework's `output.xml` (`robotframework/doc/schema/result.xsd`)."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -9,7 +9,7 @@ from releases.parsers.runners.port import Ran, Test
 from releases.parsers.xml_tree import Element
 
 LEFT_OUT: Final = ("kw", "for", "while", "if", "try", "group", "statistics", "errors")
-"""What each test did, step by step: nearly all of a report."""
+"""The step-by-step log, which makes up most of a report and is not needed."""
 _VERDICTS: Final = {
     "PASS": Verdict.PASSED,
     "FAIL": Verdict.FAILED,
@@ -19,14 +19,16 @@ _VERDICTS: Final = {
 
 
 def robot(root: Element) -> Ran:
-    """Read `<robot>`."""
+    """Parse a `<robot>` document."""
     suite = root.first("suite")
     seconds = seconds_in({"time": suite.first("status").attributes.get("elapsed", "")}) or 0
-    began = suite.first("status").attributes.get("start", "")
-    tests = [test for each in root.each("suite") for test in _tests(each, "")]
-    # A failed suite teardown fails the suite, and leaves its tests marked as passed.
-    says_failed = any(map(_has_failed, root.each("suite")))
-    return Ran(tests, suite.attributes.get("name", ""), began, seconds, says_failed=says_failed)
+    started_at = suite.first("status").attributes.get("start", "")
+    tests = [test for top_suite in root.each("suite") for test in _tests(top_suite, "")]
+    # A failed suite teardown fails the suite but leaves its tests marked as passed.
+    reports_failure = any(map(_has_failed, root.each("suite")))
+    return Ran(
+        tests, suite.attributes.get("name", ""), started_at, seconds, says_failed=reports_failure
+    )
 
 
 def _has_failed(suite: Element) -> bool:
@@ -34,11 +36,11 @@ def _has_failed(suite: Element) -> bool:
     return failed or any(map(_has_failed, suite.each("suite")))
 
 
-def _tests(suite: Element, above: str) -> Iterator[Test]:
-    place = ".".join(filter(None, (above, suite.attributes.get("name", ""))))
+def _tests(suite: Element, parent_path: str) -> Iterator[Test]:
+    location = ".".join(filter(None, (parent_path, suite.attributes.get("name", ""))))
     for test in suite.each("test"):
         status = test.first("status")
         verdict = _VERDICTS.get(status.attributes.get("status", ""), Verdict.ERROR)
-        yield Test(place, test.attributes.get("name", ""), verdict, status.text)
-    for inner in suite.each("suite"):
-        yield from _tests(inner, place)
+        yield Test(location, test.attributes.get("name", ""), verdict, status.text)
+    for child in suite.each("suite"):
+        yield from _tests(child, location)

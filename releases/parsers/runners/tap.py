@@ -1,4 +1,4 @@
-"""Test Anything Protocol 12 to 14 (testanything.org): lines, of which only those without indent count."""
+"""Reader for the Test Anything Protocol, versions 12 to 14. Indented lines are ignored."""
 
 import re
 from typing import Final
@@ -14,27 +14,29 @@ _PLAN: Final = re.compile(r"1\.\.(?P<last>[0-9]{1,7})")
 
 
 def tap(text: str) -> Ran:
-    """Read the lines. Fewer tests than were planned are a run that died."""
+    """Parse TAP output. A test count that differs from the plan means that the run aborted."""
     tests: list[Test] = []
     planned: int | None = None
     failure = ""
     for line in text.splitlines():
-        if found := _TEST.match(line):
-            tests.append(_test(found))
+        if match := _TEST.match(line):
+            tests.append(_test(match))
         elif plan := _PLAN.match(line):
             planned = int(plan["last"])
         elif line.startswith("Bail out!"):
-            failure = f"The run gave up: {line.removeprefix('Bail out!').strip() or 'it does not say why'}"
+            failure = (
+                f"The run bailed out: {line.removeprefix('Bail out!').strip() or 'no reason given'}"
+            )
     if not failure and planned != len(tests):
-        wanted = "no plan says how many there are" if planned is None else f"{planned} were planned"
-        failure = f"The report has {len(tests)} tests, and {wanted}: it was cut off."
+        plan_note = "has no plan line" if planned is None else f"{planned} were planned"
+        failure = f"The report is incomplete: it lists {len(tests)} tests but {plan_note}."
     return Ran(tests, failure=failure)
 
 
-def _test(found: re.Match[str]) -> Test:
-    directive = (found["rest"] or "").lstrip("# ").upper()
-    if directive.startswith("SKIP") or (found["no"] and directive.startswith("TODO")):
+def _test(match: re.Match[str]) -> Test:
+    directive = (match["rest"] or "").lstrip("# ").upper()
+    if directive.startswith("SKIP") or (match["no"] and directive.startswith("TODO")):
         verdict = Verdict.SKIPPED
     else:
-        verdict = Verdict.FAILED if found["no"] else Verdict.PASSED
-    return Test("", (found["name"] or found["number"] or "").strip(), verdict)
+        verdict = Verdict.FAILED if match["no"] else Verdict.PASSED
+    return Test("", (match["name"] or match["number"] or "").strip(), verdict)

@@ -1,4 +1,4 @@
-"""Scanners for known vulnerabilities: one file for each form of report, listed here."""
+"""Readers for vulnerability scanners, one module per report format."""
 
 from typing import Final
 
@@ -45,6 +45,6 @@ SCANNERS: Final[tuple[Scanner, ...]] = (
 
 
 def scanner_of(document: Json) -> Scanner | None:
-    """Return whose report it is; None where nobody or several know it."""
-    found = [each for each in SCANNERS if each.recognises(document)]
-    return found[0] if len(found) == 1 else None
+    """Return the reader for a report, or None unless exactly one matches."""
+    matches = [scanner for scanner in SCANNERS if scanner.recognizes(document)]
+    return matches[0] if len(matches) == 1 else None

@@ -1,4 +1,4 @@
-"""bundler-audit: `bundle audit check --format json` (`rubysec/bundler-audit` cli/formats/json.rb)."""
+"""Reader for `bundle audit check --format json` (`rubysec/bundler-audit` cli/formats/json.rb)."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -9,7 +9,7 @@ from releases.parsers.scanners.port import Finding, Scan, Scanner, severity
 from releases.parsers.values import number, objects, text, texts
 
 
-def _recognises(document: Json) -> bool:
+def _recognizes(document: Json) -> bool:
     return {"version", "created_at", "results"} <= as_mapping(document).keys()
 
 
@@ -18,11 +18,11 @@ def _read(document: Json) -> Scan:
 
 
 def _findings(document: Json) -> Iterator[Finding]:
-    """Yield flaws of gems; it also warns of sources without encryption, which are none of a package."""
-    for each in objects(as_mapping(document).get("results")):
-        if each.get("type") != "unpatched_gem":
+    """Yield vulnerable gems. Warnings about insecure sources are skipped."""
+    for result in objects(as_mapping(document).get("results")):
+        if result.get("type") != "unpatched_gem":
             continue
-        advisory, gem = as_mapping(each.get("advisory")), as_mapping(each.get("gem"))
+        advisory, gem = as_mapping(result.get("advisory")), as_mapping(result.get("gem"))
         ids = [text(advisory, name) for name in ("id", "ghsa", "cve") if text(advisory, name)]
         yield Finding(
             next(iter(ids), ""),
@@ -35,4 +35,4 @@ def _findings(document: Json) -> Iterator[Finding]:
         )
 
 
-READER: Final = Scanner("bundler-audit", _recognises, _read)
+READER: Final = Scanner("bundler-audit", _recognizes, _read)

@@ -1,4 +1,4 @@
-"""cargo-audit: `cargo audit --json` (`rustsec/rustsec` src/report.rs). Its scores are vectors only."""
+"""Reader for `cargo audit --json` (`rustsec/rustsec` src/report.rs), which has no numeric scores."""
 
 from typing import Final
 
@@ -9,15 +9,15 @@ from releases.parsers.scanners.port import Finding, Scan, Scanner
 from releases.parsers.values import number, objects, text, texts
 
 
-def _recognises(document: Json) -> bool:
-    members = as_mapping(document)
-    return {"database", "lockfile", "vulnerabilities"} <= members.keys()
+def _recognizes(document: Json) -> bool:
+    report = as_mapping(document)
+    return {"database", "lockfile", "vulnerabilities"} <= report.keys()
 
 
 def _read(document: Json) -> Scan:
-    members = as_mapping(document)
-    looked_at = int(number(as_mapping(members.get("lockfile")).get("dependency-count")) or 0)
-    result = as_mapping(members.get("vulnerabilities"))
+    report = as_mapping(document)
+    dependency_count = int(number(as_mapping(report.get("lockfile")).get("dependency-count")) or 0)
+    result = as_mapping(report.get("vulnerabilities"))
     findings = list(map(_finding, objects(result.get("list"))))
     is_unlisted = result.get("found") is True and not findings
     return Scan(
@@ -26,21 +26,21 @@ def _read(document: Json) -> Scan:
         failure="cargo-audit found vulnerabilities, but the report lists none."
         if is_unlisted
         else "",
-        packages=looked_at,
-        nothing_measured="" if looked_at else "cargo-audit looked at no dependency.",
-        database_at=text(members, "database", "last-updated"),
+        packages=dependency_count,
+        nothing_measured="" if dependency_count else "cargo-audit scanned no dependencies.",
+        database_at=text(report, "database", "last-updated"),
     )
 
 
-def _finding(found: Facts) -> Finding:
-    advisory, package = as_mapping(found.get("advisory")), as_mapping(found.get("package"))
+def _finding(entry: Facts) -> Finding:
+    advisory, package = as_mapping(entry.get("advisory")), as_mapping(entry.get("package"))
     return Finding(
         text(advisory, "id"),
         text(package, "name"),
         text(package, "version"),
         aliases=texts(advisory.get("aliases")),
-        fixed_in=", ".join(texts(as_mapping(found.get("versions")).get("patched"))),
+        fixed_in=", ".join(texts(as_mapping(entry.get("versions")).get("patched"))),
     )
 
 
-READER: Final = Scanner("cargo-audit", _recognises, _read)
+READER: Final = Scanner("cargo-audit", _recognizes, _read)

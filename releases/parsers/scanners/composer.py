@@ -1,4 +1,4 @@
-"""Composer: `composer audit --format=json` (`composer/composer` src/Composer/Advisory/Auditor.php)."""
+"""Reader for `composer audit --format=json` (`composer/composer` Advisory/Auditor.php)."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -10,27 +10,29 @@ from releases.parsers.scanners.port import Finding, Scan, Scanner, severity
 from releases.parsers.values import objects, text, texts
 
 
-def _recognises(document: Json) -> bool:
-    members = as_mapping(document)
-    return "advisories" in members and "metadata" not in members
+def _recognizes(document: Json) -> bool:
+    report = as_mapping(document)
+    return "advisories" in report and "metadata" not in report
 
 
 def _read(document: Json) -> Scan:
-    members = as_mapping(document)
-    unreachable = texts(members.get("unreachable-repositories"))
+    report = as_mapping(document)
+    unreachable = texts(report.get("unreachable-repositories"))
     return Scan(
         "Composer",
-        list(map(_finding, _advisories(members.get("advisories")))),
-        suppressed=len(list(_advisories(members.get("ignored-advisories")))),
+        list(map(_finding, _advisories(report.get("advisories")))),
+        suppressed=len(list(_advisories(report.get("ignored-advisories")))),
         reports_fixes=False,
-        failure=f"Composer could not ask {unreachable[0]}." if unreachable else "",
+        failure=f"Composer could not reach {unreachable[0]}." if unreachable else "",
     )
 
 
 def _advisories(by_package: Json) -> Iterator[Facts]:
-    """Yield them; PHP writes an empty list where there is no package, and numbers as names of a list."""
-    for listed in as_mapping(by_package).values():
-        yield from objects(listed if as_list(listed) else list(as_mapping(listed).values()))
+    """Yield all advisories. PHP encodes an empty map as a list, and a sparse list as an object."""
+    for advisories in as_mapping(by_package).values():
+        yield from objects(
+            advisories if as_list(advisories) else list(as_mapping(advisories).values())
+        )
 
 
 def _finding(advisory: Facts) -> Finding:
@@ -44,4 +46,4 @@ def _finding(advisory: Facts) -> Finding:
     )
 
 
-READER: Final = Scanner("Composer", _recognises, _read)
+READER: Final = Scanner("Composer", _recognizes, _read)

@@ -1,4 +1,4 @@
-"""CycloneDX with `vulnerabilities` (1.4 to 1.7), as Grype, Trivy and Dependency-Track write it."""
+"""Reader for CycloneDX 1.4 to 1.7 `vulnerabilities`, from Grype, Trivy or Dependency-Track."""
 
 from collections.abc import Iterator, Mapping
 from typing import Final
@@ -12,30 +12,36 @@ from releases.parsers.scanners.port import UNKNOWN, Finding, Scan, Scanner
 from releases.parsers.severity import SEVERITIES, severity_in_cvss_2, severity_of
 from releases.parsers.values import number, objects, text
 
-#: What its own analysis says is none: specification, `impactAnalysisState`.
+# Analysis states that suppress a vulnerability (`impactAnalysisState` in the specification).
 _NONE: Final = frozenset({"resolved", "resolved_with_pedigree", "false_positive", "not_affected"})
 
 
-def _recognises(document: Json) -> bool:
-    members = as_mapping(document)
-    return members.get("bomFormat") == "CycloneDX" and "vulnerabilities" in members
+def _recognizes(document: Json) -> bool:
+    bom = as_mapping(document)
+    return bom.get("bomFormat") == "CycloneDX" and "vulnerabilities" in bom
 
 
 def _read(document: Json) -> Scan:
-    members = as_mapping(document)
-    parts = {text(each, "bom-ref"): each for each in components_of(members)}
-    flaws = list(objects(members.get("vulnerabilities")))
-    standing = [each for each in flaws if text(each, "analysis", "state") not in _NONE]
+    bom = as_mapping(document)
+    components = {text(component, "bom-ref"): component for component in components_of(bom)}
+    vulnerabilities = list(objects(bom.get("vulnerabilities")))
+    active = [
+        vulnerability
+        for vulnerability in vulnerabilities
+        if text(vulnerability, "analysis", "state") not in _NONE
+    ]
     return Scan(
         "CycloneDX",
-        [finding for flaw in standing for finding in _findings(flaw, parts)],
-        suppressed=len(flaws) - len(standing),
-        packages=len(parts) or None,
-        nothing_measured="" if parts or flaws else "The document lists neither component nor flaw.",
+        [finding for vulnerability in active for finding in _findings(vulnerability, components)],
+        suppressed=len(vulnerabilities) - len(active),
+        packages=len(components) or None,
+        nothing_measured=""
+        if components or vulnerabilities
+        else "The document lists no components or vulnerabilities.",
         about=read(document).about,
         reports_fixes=False,
         subjects=[name]
-        if (name := repository_of(text(members, "metadata", "component", "name")))
+        if (name := repository_of(text(bom, "metadata", "component", "name")))
         else [],
     )
 
@@ -45,22 +51,24 @@ def _severity(rating: Facts) -> str | None:
     return severity_of(rating.get("severity")) or by_score(rating.get("score"))
 
 
-def _findings(flaw: Facts, parts: Mapping[str, Facts]) -> Iterator[Finding]:
-    ratings = list(objects(flaw.get("ratings")))
-    scores = [score for each in ratings if (score := number(each.get("score"))) is not None]
-    rated = set(map(_severity, ratings))
-    for affected in list(objects(flaw.get("affects"))) or [{}]:
+def _findings(vulnerability: Facts, components: Mapping[str, Facts]) -> Iterator[Finding]:
+    ratings = list(objects(vulnerability.get("ratings")))
+    scores = [score for rating in ratings if (score := number(rating.get("score"))) is not None]
+    severities = set(map(_severity, ratings))
+    for affected in list(objects(vulnerability.get("affects"))) or [{}]:
         reference = text(affected, "ref")
-        part = parts.get(reference, {})
+        component = components.get(reference, {})
         yield Finding(
-            text(flaw, "id"),
-            text(part, "name") or reference,
-            text(part, "version"),
-            next((severity for severity in SEVERITIES if severity in rated), UNKNOWN),
-            aliases=tuple(text(each, "id") for each in objects(as_list(flaw.get("references")))),
-            purl=text(part, "purl"),
+            text(vulnerability, "id"),
+            text(component, "name") or reference,
+            text(component, "version"),
+            next((severity for severity in SEVERITIES if severity in severities), UNKNOWN),
+            aliases=tuple(
+                text(alias, "id") for alias in objects(as_list(vulnerability.get("references")))
+            ),
+            purl=text(component, "purl"),
             score=max(scores, default=None),
         )
 
 
-READER: Final = Scanner("CycloneDX with vulnerabilities", _recognises, _read)
+READER: Final = Scanner("CycloneDX with vulnerabilities", _recognizes, _read)

@@ -1,4 +1,4 @@
-"""OWASP dependency-check in JSON and XML (`core/src/main/resources/templates/{json,xml}Report.vsl`)."""
+"""Reader for OWASP dependency-check JSON and XML (`templates/{json,xml}Report.vsl`)."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -12,102 +12,107 @@ from releases.parsers.xml_tree import Element
 
 NAMESPACE: Final = "DependencyCheck"
 LEFT_OUT: Final = ("evidenceCollected", "relatedDependencies", "references", "vulnerableSoftware")
-"""Most of a report in XML, and nothing that is read here."""
+"""Elements that make up most of an XML report and are not needed."""
 
 
-def _recognises(document: Json) -> bool:
+def _recognizes(document: Json) -> bool:
     return {"reportSchema", "scanInfo"} <= as_mapping(document).keys()
 
 
 def _read(document: Json) -> Scan:
-    members = as_mapping(document)
-    information = as_mapping(members.get("scanInfo"))
-    packages = list(objects(members.get("dependencies")))
-    died = as_list(information.get("analysisExceptions"))
+    report = as_mapping(document)
+    scan_info = as_mapping(report.get("scanInfo"))
+    packages = list(objects(report.get("dependencies")))
+    exceptions = as_list(scan_info.get("analysisExceptions"))
     return Scan(
         "dependency-check",
         [finding for package in packages for finding in _findings(package)],
-        suppressed=sum(len(as_list(each.get("suppressedVulnerabilities"))) for each in packages),
+        suppressed=sum(
+            len(as_list(package.get("suppressedVulnerabilities"))) for package in packages
+        ),
         packages=len(packages),
         reports_fixes=False,
-        subjects=[name] if (name := text(members, "projectInfo", "name")) else [],
-        nothing_measured="" if packages else "dependency-check looked at no dependency.",
-        failure="An analyser of dependency-check died, and its findings are missing."
-        if died
+        subjects=[name] if (name := text(report, "projectInfo", "name")) else [],
+        nothing_measured="" if packages else "dependency-check scanned no dependencies.",
+        failure="A dependency-check analyzer failed, so its findings are missing."
+        if exceptions
         else "",
-        database_at=_oldest(information),
+        database_at=_oldest(scan_info),
     )
 
 
 def _findings(package: Facts) -> Iterator[Finding]:
-    purl = next((text(each, "id") for each in objects(package.get("packages"))), "")
-    for flaw in objects(package.get("vulnerabilities")):
+    purl = next((text(identifier, "id") for identifier in objects(package.get("packages"))), "")
+    for vulnerability in objects(package.get("vulnerabilities")):
         scores = [
-            number(as_mapping(flaw.get(name)).get(member))
-            for name, member in (
+            number(as_mapping(vulnerability.get(name)).get(field))
+            for name, field in (
                 ("cvssv4", "baseScore"),
                 ("cvssv3", "baseScore"),
                 ("cvssv2", "score"),
             )
         ]
-        score = next((each for each in scores if each is not None), None)
+        score = next((score for score in scores if score is not None), None)
         yield Finding(
-            text(flaw, "name"),
+            text(vulnerability, "name"),
             text(package, "fileName"),
             "",
-            severity(flaw.get("severity"), score),
+            severity(vulnerability.get("severity"), score),
             purl=purl,
             score=score,
         )
 
 
-def _oldest(information: Facts) -> str:
+def _oldest(scan_info: Facts) -> str:
     return min(
-        (text(each, "timestamp") for each in objects(information.get("dataSource"))), default=""
+        (text(source, "timestamp") for source in objects(scan_info.get("dataSource"))), default=""
     )
 
 
 def from_xml(root: Element) -> Json:
-    """Return the same report as its JSON, as far as it is read here."""
-    information = root.first("scanInfo")
+    """Convert the XML form to the JSON form. Only the fields that Gatehouse reads are converted."""
+    scan_info = root.first("scanInfo")
     return {
         "reportSchema": "",
         "projectInfo": {"name": root.said("projectInfo", "name")},
         "scanInfo": {
             "dataSource": [
-                {"timestamp": each.said("timestamp")} for each in information.each("dataSource")
+                {"timestamp": element.said("timestamp")} for element in scan_info.each("dataSource")
             ],
             "analysisExceptions": [
-                each.name for each in information.first("analysisExceptions").children
+                element.name for element in scan_info.first("analysisExceptions").children
             ],
         },
         "dependencies": [
-            _dependency(each) for each in root.first("dependencies").each("dependency")
+            _dependency(element) for element in root.first("dependencies").each("dependency")
         ],
     }
 
 
 def _dependency(dependency: Element) -> Json:
-    flaws = dependency.first("vulnerabilities")
+    vulnerabilities = dependency.first("vulnerabilities")
     return {
         "fileName": dependency.said("fileName"),
         "packages": [
-            {"id": each.said("id")} for each in dependency.first("identifiers").each("package")
+            {"id": element.said("id")}
+            for element in dependency.first("identifiers").each("package")
         ],
-        "vulnerabilities": [_flaw(each) for each in flaws.each("vulnerability")],
+        "vulnerabilities": [_flaw(element) for element in vulnerabilities.each("vulnerability")],
         "suppressedVulnerabilities": [
-            each.said("name") for each in flaws.each("suppressedVulnerability")
+            element.said("name") for element in vulnerabilities.each("suppressedVulnerability")
         ],
     }
 
 
-def _flaw(flaw: Element) -> Json:
+def _flaw(vulnerability: Element) -> Json:
     return {
-        "name": flaw.said("name"),
-        "severity": flaw.said("severity"),
-        "cvssv3": {"baseScore": flaw.said("cvssV3", "baseScore")},
-        "cvssv2": {"score": flaw.said("cvssV2", "score") or flaw.said("cvssScore")},
+        "name": vulnerability.said("name"),
+        "severity": vulnerability.said("severity"),
+        "cvssv3": {"baseScore": vulnerability.said("cvssV3", "baseScore")},
+        "cvssv2": {
+            "score": vulnerability.said("cvssV2", "score") or vulnerability.said("cvssScore")
+        },
     }
 
 
-READER: Final = Scanner("dependency-check", _recognises, _read)
+READER: Final = Scanner("dependency-check", _recognizes, _read)

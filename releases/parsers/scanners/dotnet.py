@@ -1,4 +1,4 @@
-"""NuGet: `dotnet list package --vulnerable --include-transitive --format json` (`NuGet/NuGet.Client`)."""
+"""Reader for `dotnet list package --vulnerable --include-transitive --format json`."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -13,41 +13,44 @@ from releases.parsers.values import objects, path_tail, text
 _LISTS: Final = ("topLevelPackages", "transitivePackages")
 
 
-def _recognises(document: Json) -> bool:
+def _recognizes(document: Json) -> bool:
     return {"version", "parameters", "projects"} <= as_mapping(document).keys()
 
 
 def _read(document: Json) -> Scan:
-    members = as_mapping(document)
-    if "--vulnerable" not in text(members, "parameters"):
-        raise EvidenceRejected("This list of packages was made without --vulnerable.")
-    projects = list(objects(members.get("projects")))
+    report = as_mapping(document)
+    if "--vulnerable" not in text(report, "parameters"):
+        raise EvidenceRejected(
+            "The package list was generated without --vulnerable. Run dotnet list package again "
+            "with that option."
+        )
+    projects = list(objects(report.get("projects")))
     problems = [
-        text(each, "text")
-        for each in objects(members.get("problems"))
-        if each.get("level") == "error"
+        text(problem, "text")
+        for problem in objects(report.get("problems"))
+        if problem.get("level") == "error"
     ]
     return Scan(
         "NuGet",
         [finding for project in projects for finding in _findings(project)],
         reports_fixes=False,
         subjects=[path_tail(text(project, "path")) for project in projects],
-        nothing_measured="" if projects else "NuGet looked at no project.",
-        failure=f"NuGet could not look everywhere: {problems[0]}" if problems else "",
+        nothing_measured="" if projects else "NuGet scanned no projects.",
+        failure=f"The NuGet scan is incomplete: {problems[0]}" if problems else "",
     )
 
 
 def _findings(project: Facts) -> Iterator[Finding]:
-    """Yield them. Packages are listed only where they have flaws."""
+    """Yield a project's findings. The report lists only vulnerable packages."""
     for framework in objects(project.get("frameworks")):
-        for package in (one for name in _LISTS for one in objects(framework.get(name))):
-            for flaw in objects(package.get("vulnerabilities")):
+        for package in (entry for name in _LISTS for entry in objects(framework.get(name))):
+            for vulnerability in objects(package.get("vulnerabilities")):
                 yield Finding(
-                    text(flaw, "advisoryurl").rpartition("/")[2],
+                    text(vulnerability, "advisoryurl").rpartition("/")[2],
                     text(package, "id"),
                     text(package, "resolvedVersion"),
-                    severity(flaw.get("severity")),
+                    severity(vulnerability.get("severity")),
                 )
 
 
-READER: Final = Scanner("NuGet", _recognises, _read)
+READER: Final = Scanner("NuGet", _recognizes, _read)

@@ -1,4 +1,4 @@
-"""Amazon ECR: `aws ecr describe-image-scan-findings` (API reference, DescribeImageScanFindings)."""
+"""Reader for `aws ecr describe-image-scan-findings` (DescribeImageScanFindings in the ECR API)."""
 
 from typing import Final
 
@@ -10,61 +10,67 @@ from releases.parsers.scanners.port import Finding, Scan, Scanner, severity
 from releases.parsers.values import number, objects, text
 
 _FINISHED: Final = frozenset({"COMPLETE", "ACTIVE"})
-"""The second is that of images that are looked at again and again."""
+"""`ACTIVE` is the status of continuously scanned images."""
 
 
-def _recognises(document: Json) -> bool:
+def _recognizes(document: Json) -> bool:
     return {"imageScanFindings", "imageId"} <= as_mapping(document).keys()
 
 
 def _read(document: Json) -> Scan:
-    members = as_mapping(document)
-    found = as_mapping(members.get("imageScanFindings"))
-    status = text(members, "imageScanStatus", "status")
-    enhanced = list(objects(found.get("enhancedFindings")))
+    report = as_mapping(document)
+    results = as_mapping(report.get("imageScanFindings"))
+    status = text(report, "imageScanStatus", "status")
+    enhanced = list(objects(results.get("enhancedFindings")))
     failure = "" if status in _FINISHED else f"The scan did not finish: {status or 'no status'}."
-    if text(members, "nextToken"):
-        failure = "This is the first page of the findings only: ask for all, without --max-items."
+    if text(report, "nextToken"):
+        failure = (
+            "The report contains only the first page of findings. Run the command again without "
+            "--max-items."
+        )
     return Scan(
         "Amazon ECR",
         [
-            *map(_finding, objects(found.get("findings"))),
-            *(one for each in enhanced for one in _enhanced(each)),
+            *map(_finding, objects(results.get("findings"))),
+            *(finding for entry in enhanced for finding in _enhanced(entry)),
         ],
         failure=failure,
-        reports_fixes=not found.get("findings"),  # basic scanning names no fixed versions
-        declared=as_mapping(found.get("findingSeverityCounts")),
-        subjects=[digest] if (digest := text(members, "imageId", "imageDigest")) else [],
-        database_at=text(found, "vulnerabilitySourceUpdatedAt"),
-        about=digests_in([f"@{text(members, 'imageId', 'imageDigest')}"]),
+        reports_fixes=not results.get("findings"),  # basic scanning has no fixed versions
+        declared=as_mapping(results.get("findingSeverityCounts")),
+        subjects=[digest] if (digest := text(report, "imageId", "imageDigest")) else [],
+        database_at=text(results, "vulnerabilitySourceUpdatedAt"),
+        about=digests_in([f"@{text(report, 'imageId', 'imageDigest')}"]),
     )
 
 
-def _finding(flaw: Facts) -> Finding:
-    said = {text(each, "key"): text(each, "value") for each in objects(flaw.get("attributes"))}
+def _finding(vulnerability: Facts) -> Finding:
+    attributes = {
+        text(attribute, "key"): text(attribute, "value")
+        for attribute in objects(vulnerability.get("attributes"))
+    }
     return Finding(
-        text(flaw, "name"),
-        said.get("package_name", ""),
-        said.get("package_version", ""),
-        severity(flaw.get("severity")),
-        score=number(said.get("CVSS3_SCORE")),
+        text(vulnerability, "name"),
+        attributes.get("package_name", ""),
+        attributes.get("package_version", ""),
+        severity(vulnerability.get("severity")),
+        score=number(attributes.get("CVSS3_SCORE")),
     )
 
 
-def _enhanced(flaw: Facts) -> list[Finding]:
-    """Return what Amazon Inspector found, a finding for each package."""
-    details = as_mapping(flaw.get("packageVulnerabilityDetails"))
+def _enhanced(vulnerability: Facts) -> list[Finding]:
+    """Parse an enhanced (Amazon Inspector) finding into one finding per package."""
+    details = as_mapping(vulnerability.get("packageVulnerabilityDetails"))
     return [
         Finding(
             text(details, "vulnerabilityId"),
             text(package, "name"),
             text(package, "version"),
-            severity(flaw.get("severity")),
-            score=number(flaw.get("score")),
+            severity(vulnerability.get("severity")),
+            score=number(vulnerability.get("score")),
             fixed_in=text(package, "fixedInVersion").replace("NotAvailable", ""),
         )
         for package in objects(details.get("vulnerablePackages"))
     ]
 
 
-READER: Final = Scanner("Amazon ECR", _recognises, _read)
+READER: Final = Scanner("Amazon ECR", _recognizes, _read)

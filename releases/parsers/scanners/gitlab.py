@@ -1,4 +1,4 @@
-"""GitLab's dependency and container scanning (`security-report-schemas`): one form for twenty analysers."""
+"""Reader for GitLab dependency and container scanning reports (`security-report-schemas`)."""
 
 from typing import Final
 
@@ -8,47 +8,52 @@ from releases.parsers.port import Facts
 from releases.parsers.scanners.port import Finding, Scan, Scanner, severity
 from releases.parsers.values import objects, text
 
-#: Of the others, `sarif_from_gitlab.py` reads those about code. Old reports do not say it.
+# Code scans belong to the `sarif` kind. Old reports have no scan type.
 _OF_PACKAGES: Final = frozenset(
     {"", "dependency_scanning", "container_scanning", "cluster_image_scanning"}
 )
 
 
-def _recognises(document: Json) -> bool:
-    members = as_mapping(document)
-    return {"version", "vulnerabilities"} <= members.keys() and (
-        ("scan" in members and text(members, "scan", "type") in _OF_PACKAGES)
-        or "dependency_files" in members
+def _recognizes(document: Json) -> bool:
+    report = as_mapping(document)
+    return {"version", "vulnerabilities"} <= report.keys() and (
+        ("scan" in report and text(report, "scan", "type") in _OF_PACKAGES)
+        or "dependency_files" in report
     )
 
 
 def _read(document: Json) -> Scan:
-    members = as_mapping(document)
-    scan = as_mapping(members.get("scan"))
-    files = members.get("dependency_files")
-    nothing = "The scan found no file that names dependencies." if files == [] else ""
-    looked_at = sum(len(as_list(each.get("dependencies"))) for each in objects(files))
+    report = as_mapping(document)
+    scan = as_mapping(report.get("scan"))
+    files = report.get("dependency_files")
+    empty_reason = "The scan found no dependency files." if files == [] else ""
+    dependency_count = sum(len(as_list(file.get("dependencies"))) for file in objects(files))
     return Scan(
         text(scan, "scanner", "name") or "a scanner of GitLab",
-        list(map(_finding, objects(members.get("vulnerabilities")))),
-        packages=looked_at or None,
+        list(map(_finding, objects(report.get("vulnerabilities")))),
+        packages=dependency_count or None,
         subjects=[kind] if (kind := text(scan, "type")) else [],
-        nothing_measured="" if members.get("vulnerabilities") else nothing,
-        failure="The scan says that it failed." if scan.get("status") == "failure" else "",
+        nothing_measured="" if report.get("vulnerabilities") else empty_reason,
+        failure="The report states that the scan failed."
+        if scan.get("status") == "failure"
+        else "",
     )
 
 
-def _finding(flaw: Facts) -> Finding:
-    place = as_mapping(as_mapping(flaw.get("location")).get("dependency"))
-    ids = [text(each, "name") or text(each, "value") for each in objects(flaw.get("identifiers"))]
+def _finding(vulnerability: Facts) -> Finding:
+    dependency = as_mapping(as_mapping(vulnerability.get("location")).get("dependency"))
+    ids = [
+        text(identifier, "name") or text(identifier, "value")
+        for identifier in objects(vulnerability.get("identifiers"))
+    ]
     return Finding(
-        next(iter(ids), text(flaw, "id")),
-        text(place, "package", "name"),
-        text(place, "version"),
-        severity(flaw.get("severity")),
+        next(iter(ids), text(vulnerability, "id")),
+        text(dependency, "package", "name"),
+        text(dependency, "version"),
+        severity(vulnerability.get("severity")),
         aliases=tuple(ids[1:]),
-        fixed_in=text(flaw, "solution"),
+        fixed_in=text(vulnerability, "solution"),
     )
 
 
-READER: Final = Scanner("GitLab's scanners", _recognises, _read)
+READER: Final = Scanner("GitLab's scanners", _recognizes, _read)

@@ -1,7 +1,7 @@
-"""govulncheck: `govulncheck -json` (`golang/vuln` internal/govulncheck), a message after the other.
+"""Reader for the message stream of `govulncheck -json` (`golang/vuln` internal/govulncheck).
 
-It says of each flaw how far the code reaches it. Where it looked at calls, those that nothing calls are no
-findings for it, and neither are they here: they count as suppressed. It knows no severity.
+In a symbol-level scan, vulnerabilities in code that is never called count as suppressed, matching
+govulncheck's own result. The format has no severities.
 """
 
 from collections.abc import Iterable
@@ -14,7 +14,7 @@ from releases.parsers.scanners.port import Finding, Scan, Scanner
 from releases.parsers.values import objects, text, texts
 
 
-def _recognises(document: Json) -> bool:
+def _recognizes(document: Json) -> bool:
     first = next(objects(document), {}) if isinstance(document, list) else as_mapping(document)
     return "protocol_version" in as_mapping(first.get("config"))
 
@@ -23,21 +23,21 @@ def _read(document: Json) -> Scan:
     messages = list(objects(document if isinstance(document, list) else [document]))
     config = as_mapping(messages[0]["config"])
     aliases = {
-        text(each, "osv", "id"): texts(as_mapping(each.get("osv")).get("aliases"))
-        for each in messages
+        text(message, "osv", "id"): texts(as_mapping(message.get("osv")).get("aliases"))
+        for message in messages
     }
-    found = [as_mapping(each["finding"]) for each in messages if "finding" in each]
-    looked_at_calls = text(config, "scan_level") in {"", "symbol"}
-    reached = [each for each in found if not looked_at_calls or _is_called(each)]
+    findings = [as_mapping(message["finding"]) for message in messages if "finding" in message]
+    is_symbol_scan = text(config, "scan_level") in {"", "symbol"}
+    reachable = [finding for finding in findings if not is_symbol_scan or _is_called(finding)]
     return Scan(
         "govulncheck",
-        [_finding(each, aliases.get(text(each, "osv"), ())) for each in reached],
-        suppressed=len(_flaws(found) - _flaws(reached)),
+        [_finding(finding, aliases.get(text(finding, "osv"), ())) for finding in reachable],
+        suppressed=len(_flaws(findings) - _flaws(reachable)),
         database_at=text(config, "db_last_modified"),
-        # The first message comes before anything was looked at; the others say that it went on.
+        # The config message is written before the scan starts, so it alone proves nothing.
         nothing_measured=""
         if len(messages) > 1
-        else "govulncheck said nothing after its settings.",
+        else "The govulncheck output contains only its configuration and no scan results.",
     )
 
 
@@ -46,18 +46,18 @@ def _is_called(finding: Facts) -> bool:
 
 
 def _flaws(findings: Iterable[Facts]) -> set[str]:
-    return {text(each, "osv") for each in findings}
+    return {text(finding, "osv") for finding in findings}
 
 
 def _finding(finding: Facts, aliases: tuple[str, ...]) -> Finding:
-    place = next(objects(finding.get("trace")), {})
+    frame = next(objects(finding.get("trace")), {})
     return Finding(
         text(finding, "osv"),
-        text(place, "module"),
-        text(place, "version"),
+        text(frame, "module"),
+        text(frame, "version"),
         aliases=aliases,
         fixed_in=text(finding, "fixed_version"),
     )
 
 
-READER: Final = Scanner("govulncheck", _recognises, _read)
+READER: Final = Scanner("govulncheck", _recognizes, _read)

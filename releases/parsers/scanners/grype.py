@@ -1,4 +1,4 @@
-"""Grype: `grype -o json` (`grype/presenter/models/document.go`)."""
+"""Reader for `grype -o json` (`grype/presenter/models/document.go`)."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -13,44 +13,45 @@ from releases.parsers.values import number, objects, text, texts
 _SCHEMA_WITH_KEV: Final = 6
 
 
-def _recognises(document: Json) -> bool:
-    members = as_mapping(document)
-    first = next(objects(members.get("matches")), {})
-    return "matches" in members and (
-        "descriptor" in members or "source" in members or "vulnerability" in first
+def _recognizes(document: Json) -> bool:
+    report = as_mapping(document)
+    first = next(objects(report.get("matches")), {})
+    return "matches" in report and (
+        "descriptor" in report or "source" in report or "vulnerability" in first
     )
 
 
 def _read(document: Json) -> Scan:
-    members = as_mapping(document)
-    matches = list(objects(members.get("matches")))
-    nothing = ""
-    if _has_ended_distribution(members):
-        nothing = (
-            "The image's distribution is no longer supported, so that nobody reports flaws in it."
+    report = as_mapping(document)
+    matches = list(objects(report.get("matches")))
+    empty_reason = ""
+    if _has_ended_distribution(report):
+        empty_reason = (
+            "The image's distribution is end-of-life, so its vulnerabilities are no longer "
+            "reported."
         )
-    elif not matches and text(members, "source", "type") == "image":
-        # Grype does not say how many packages it saw; an image without a distribution has mostly none.
-        nothing = (
+    elif not matches and text(report, "source", "type") == "image":
+        # Grype reports no package count. An image without a distribution usually has no packages.
+        empty_reason = (
             ""
-            if text(members, "distro", "name")
-            else "Grype saw no distribution and found nothing."
+            if text(report, "distro", "name")
+            else "Grype detected no distribution and found no vulnerabilities."
         )
     return Scan(
         "Grype",
         list(map(_finding, matches)),
-        suppressed=len(as_list(members.get("ignoredMatches"))),
-        nothing_measured=nothing,
-        database_at=_built(as_mapping(members.get("descriptor"))),
-        tells_exploited=not matches or _knows_exploited(members, matches),
-        subjects=_subjects(as_mapping(members.get("source"))),
-        about=_about(as_mapping(as_mapping(members.get("source")).get("target"))),
+        suppressed=len(as_list(report.get("ignoredMatches"))),
+        nothing_measured=empty_reason,
+        database_at=_built(as_mapping(report.get("descriptor"))),
+        tells_exploited=not matches or _knows_exploited(report, matches),
+        subjects=_subjects(as_mapping(report.get("source"))),
+        about=_about(as_mapping(as_mapping(report.get("source")).get("target"))),
     )
 
 
-def _knows_exploited(members: Facts, matches: list[Facts]) -> bool:
-    """Return whether Grype looked up CISA's catalog: its database has that, and EPSS, since schema 6."""
-    schema = text(members, "descriptor", "db", "status", "schemaVersion").removeprefix("v")
+def _knows_exploited(report: Facts, matches: list[Facts]) -> bool:
+    """Return whether Grype checked CISA's KEV catalog, which its database includes since schema 6."""
+    schema = text(report, "descriptor", "db", "status", "schemaVersion").removeprefix("v")
     return (number(schema.partition(".")[0]) or 0) >= _SCHEMA_WITH_KEV or any(
         {"knownExploited", "epss", "risk"} & as_mapping(match.get("vulnerability")).keys()
         for match in matches
@@ -69,34 +70,37 @@ def _about(target: Facts) -> tuple[str, ...]:
 
 
 def _finding(match: Facts) -> Finding:
-    flaw, artifact = as_mapping(match.get("vulnerability")), as_mapping(match.get("artifact"))
-    fix = as_mapping(flaw.get("fix"))
+    vulnerability, artifact = (
+        as_mapping(match.get("vulnerability")),
+        as_mapping(match.get("artifact")),
+    )
+    fix = as_mapping(vulnerability.get("fix"))
     scores = [
-        number(as_mapping(each.get("metrics")).get("baseScore"))
-        for each in objects(flaw.get("cvss"))
+        number(as_mapping(entry.get("metrics")).get("baseScore"))
+        for entry in objects(vulnerability.get("cvss"))
     ]
-    epss = [number(each.get("epss")) for each in objects(flaw.get("epss"))]
+    epss = [number(entry.get("epss")) for entry in objects(vulnerability.get("epss"))]
     return Finding(
-        text(flaw, "id"),
+        text(vulnerability, "id"),
         text(artifact, "name"),
         text(artifact, "version"),
-        severity(flaw.get("severity")),
-        aliases=tuple(text(each, "id") for each in objects(match.get("relatedVulnerabilities"))),
+        severity(vulnerability.get("severity")),
+        aliases=tuple(text(entry, "id") for entry in objects(match.get("relatedVulnerabilities"))),
         purl=text(artifact, "purl"),
         score=max((score for score in scores if score is not None), default=None),
         fixed_in=", ".join(texts(fix.get("versions"))) if fix.get("state") == "fixed" else "",
-        is_exploited=bool(as_list(flaw.get("knownExploited"))),
-        epss=max((chance for chance in epss if chance is not None), default=None),
+        is_exploited=bool(as_list(vulnerability.get("knownExploited"))),
+        epss=max((probability for probability in epss if probability is not None), default=None),
     )
 
 
-def _has_ended_distribution(members: Facts) -> bool:
-    return any(alert == "distro-eol" for alert in _alerts(members))
+def _has_ended_distribution(report: Facts) -> bool:
+    return any(alert == "distro-eol" for alert in _alerts(report))
 
 
-def _alerts(members: Facts) -> Iterator[str]:
-    for package in objects(members.get("alertsByPackage")):
-        yield from (text(each, "type") for each in objects(package.get("alerts")))
+def _alerts(report: Facts) -> Iterator[str]:
+    for package in objects(report.get("alertsByPackage")):
+        yield from (text(alert, "type") for alert in objects(package.get("alerts")))
 
 
 def _built(descriptor: Facts) -> str:
@@ -104,4 +108,4 @@ def _built(descriptor: Facts) -> str:
     return text(database, "status", "built") or text(database, "built")
 
 
-READER: Final = Scanner("Grype", _recognises, _read)
+READER: Final = Scanner("Grype", _recognizes, _read)

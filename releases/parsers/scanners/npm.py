@@ -1,4 +1,4 @@
-"""`npm audit --json` of npm and pnpm, `yarn audit --json` and `yarn npm audit --json`."""
+"""Readers for `npm audit --json` (npm and pnpm), `yarn audit --json` and `yarn npm audit --json`."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -9,7 +9,7 @@ from releases.parsers.port import Facts
 from releases.parsers.scanners.port import Finding, Scan, Scanner, severity
 from releases.parsers.values import number, objects, text, texts
 
-_NOTHING: Final = "The audit looked at no dependency."
+_NOTHING: Final = "The audit scanned no dependencies."
 _YARN_LINES: Final = frozenset({"auditAdvisory", "auditSummary", "info", "warning", "error"})
 
 
@@ -20,31 +20,31 @@ def _is_of_7(document: Json) -> bool:
 
 
 def _read(document: Json) -> Scan:
-    members = as_mapping(document)
-    if "error" in members:
-        error = as_mapping(members["error"])
+    report = as_mapping(document)
+    if "error" in report:
+        error = as_mapping(report["error"])
         return Scan(
             "npm audit",
             failure=f"npm audit failed: {text(error, 'summary') or text(error, 'code')}",
         )
-    looked_at = number(
-        as_mapping(as_mapping(members.get("metadata")).get("dependencies")).get("total")
+    dependency_count = number(
+        as_mapping(as_mapping(report.get("metadata")).get("dependencies")).get("total")
     )
     return Scan(
         "npm audit",
         [
             finding
-            for package in as_mapping(members.get("vulnerabilities")).values()
+            for package in as_mapping(report.get("vulnerabilities")).values()
             for finding in _advisories(as_mapping(package))
         ],
-        declared=as_mapping(as_mapping(members.get("metadata")).get("vulnerabilities")),
-        packages=int(looked_at or 0),
-        nothing_measured="" if looked_at else _NOTHING,
+        declared=as_mapping(as_mapping(report.get("metadata")).get("vulnerabilities")),
+        packages=int(dependency_count or 0),
+        nothing_measured="" if dependency_count else _NOTHING,
     )
 
 
 def _advisories(package: Facts) -> Iterator[Finding]:
-    """Yield the flaws of a package itself; names among them lead to others that are listed too."""
+    """Yield a package's own advisories. Strings in `via` name packages that are listed separately."""
     for advisory in objects(package.get("via")):
         yield Finding(
             text(advisory, "url").rpartition("/")[2] or str(advisory.get("source", "")),
@@ -66,52 +66,58 @@ def _is_of_6(document: Json) -> bool:
 
 
 def _read_of_6(document: Json) -> Scan:
-    members = as_mapping(document)
-    looked_at = number(as_mapping(members.get("metadata")).get("totalDependencies"))
+    report = as_mapping(document)
+    dependency_count = number(as_mapping(report.get("metadata")).get("totalDependencies"))
     return Scan(
         "npm audit",
-        [_advisory(as_mapping(each)) for each in as_mapping(members.get("advisories")).values()],
-        declared=as_mapping(as_mapping(members.get("metadata")).get("vulnerabilities")),
-        packages=int(looked_at or 0),
-        nothing_measured="" if looked_at else _NOTHING,
+        [
+            _advisory(as_mapping(advisory))
+            for advisory in as_mapping(report.get("advisories")).values()
+        ],
+        declared=as_mapping(as_mapping(report.get("metadata")).get("vulnerabilities")),
+        packages=int(dependency_count or 0),
+        nothing_measured="" if dependency_count else _NOTHING,
     )
 
 
 def _advisory(advisory: Facts) -> Finding:
-    seen = next(objects(advisory.get("findings")), {})
+    installed = next(objects(advisory.get("findings")), {})
     fixed_in = text(advisory, "patched_versions")
     return Finding(
         text(advisory, "github_advisory_id") or str(advisory.get("id", "")),
         text(advisory, "module_name"),
-        text(seen, "version"),
+        text(installed, "version"),
         severity(advisory.get("severity")),
-        aliases=tuple(str(each) for each in as_list(advisory.get("cves"))),
-        fixed_in="" if fixed_in == "<0.0.0" else fixed_in,  # npm's way to say that there is none
+        aliases=tuple(str(cve) for cve in as_list(advisory.get("cves"))),
+        fixed_in="" if fixed_in == "<0.0.0" else fixed_in,  # npm's notation for "no fix"
     )
 
 
 def _is_of_yarn(document: Json) -> bool:
-    """Yarn writes a document on each line; the reader of files makes a list of them."""
+    """Match Yarn 1 output: one document per line, which `read_document` returns as a list."""
     return isinstance(document, list) and any(
-        text(each, "type") in _YARN_LINES and "data" in as_mapping(each) for each in document
+        text(line, "type") in _YARN_LINES and "data" in as_mapping(line) for line in document
     )
 
 
 def _read_of_yarn(document: Json) -> Scan:
     lines = list(objects(document))
     summary = next(
-        (as_mapping(each.get("data")) for each in lines if each.get("type") == "auditSummary"), {}
+        (as_mapping(line.get("data")) for line in lines if line.get("type") == "auditSummary"), {}
     )
-    looked_at = number(summary.get("totalDependencies"))
-    found = [each for each in lines if each.get("type") == "auditAdvisory"]
+    dependency_count = number(summary.get("totalDependencies"))
+    advisory_lines = [line for line in lines if line.get("type") == "auditAdvisory"]
     errors = [text(line, "data") for line in lines if line.get("type") == "error"]
     return Scan(
         "yarn audit",
-        [_advisory(as_mapping(as_mapping(each.get("data")).get("advisory"))) for each in found],
+        [
+            _advisory(as_mapping(as_mapping(line.get("data")).get("advisory")))
+            for line in advisory_lines
+        ],
         declared=as_mapping(summary.get("vulnerabilities")),
         failure=f"yarn audit failed: {errors[0]}" if errors else "",
-        packages=int(looked_at or 0),
-        nothing_measured="" if looked_at else _NOTHING,
+        packages=int(dependency_count or 0),
+        nothing_measured="" if dependency_count else _NOTHING,
     )
 
 

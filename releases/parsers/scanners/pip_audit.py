@@ -1,4 +1,4 @@
-"""pip-audit: `pip-audit --format json` (`pip_audit/_format/json.py`). It knows no severity."""
+"""Reader for `pip-audit --format json` (`pip_audit/_format/json.py`), which has no severities."""
 
 from typing import Final
 
@@ -8,37 +8,39 @@ from releases.parsers.scanners.port import Finding, Scan, Scanner
 from releases.parsers.values import objects, text, texts
 
 
-def _recognises(document: Json) -> bool:
-    """Before version 2.5 it was a bare list."""
+def _recognizes(document: Json) -> bool:
+    """Match pip-audit output, which was a plain list before version 2.5."""
     packages = as_list(as_mapping(document).get("dependencies")) or as_list(document)
-    named = [as_mapping(each) for each in packages]
-    if not named:
+    entries = [as_mapping(package) for package in packages]
+    if not entries:
         return as_mapping(document).keys() <= {
             "dependencies",
             "fixes",
         } and "dependencies" in as_mapping(document)
-    return all("name" in each and ("vulns" in each or "skip_reason" in each) for each in named)
+    return all(
+        "name" in entry and ("vulns" in entry or "skip_reason" in entry) for entry in entries
+    )
 
 
 def _read(document: Json) -> Scan:
-    listed = as_mapping(document).get("dependencies") if as_mapping(document) else document
-    packages = [each for each in objects(listed) if "vulns" in each]
+    dependencies = as_mapping(document).get("dependencies") if as_mapping(document) else document
+    packages = [entry for entry in objects(dependencies) if "vulns" in entry]
     return Scan(
         "pip-audit",
         [
             Finding(
-                text(flaw, "id"),
+                text(vulnerability, "id"),
                 text(package, "name"),
                 text(package, "version"),
-                aliases=texts(flaw.get("aliases")),
-                fixed_in=", ".join(texts(flaw.get("fix_versions"))),
+                aliases=texts(vulnerability.get("aliases")),
+                fixed_in=", ".join(texts(vulnerability.get("fix_versions"))),
             )
             for package in packages
-            for flaw in objects(package["vulns"])
+            for vulnerability in objects(package["vulns"])
         ],
         packages=len(packages),
-        nothing_measured="" if packages else "pip-audit looked at no package.",
+        nothing_measured="" if packages else "pip-audit scanned no packages.",
     )
 
 
-READER: Final = Scanner("pip-audit", _recognises, _read)
+READER: Final = Scanner("pip-audit", _recognizes, _read)

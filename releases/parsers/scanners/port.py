@@ -1,4 +1,4 @@
-"""What a scanner's report comes down to, whoever wrote it."""
+"""Scanner-independent representation of a vulnerability report."""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -8,15 +8,15 @@ from common.canonical import Json
 from releases.parsers.severity import severity_of
 
 UNKNOWN = "unknown"
-"""The severity of a finding that has neither word nor score. It is not `low`."""
+"""The severity of a finding with no rating or score. It is not the same as `low`."""
 
 
 class Finding(NamedTuple):
     """One known vulnerability in one package.
 
     Attributes:
-        is_exploited: whether it is exploited today, as far as the scanner knows.
-        epss: how likely that becomes within a month, 0 to 1.
+        is_exploited: whether the scanner lists it as exploited in the wild.
+        epss: probability of exploitation within 30 days, from 0 to 1.
     """
 
     id: str
@@ -33,20 +33,20 @@ class Finding(NamedTuple):
 
 @dataclass(slots=True)
 class Scan:
-    """One report.
+    """The results of one vulnerability scan.
 
     Attributes:
-        suppressed: None where the format does not list what the scanner's own rules left out.
-        packages: how many were looked at; None where the report does not say.
-        nothing_measured: a sentence, where an empty list of findings says nothing.
-        failure: a sentence, where the scanner says that it did not finish.
-        tells_exploited: whether the scanner looks that up at all.
-        reports_fixes: whether the format says which findings have a fixed version.
-        declared: the scanner's own totals by severity, where the format has them.
-        subjects: what was scanned, where the format says.
-        secrets: passwords and keys that were found in files; None for scanners that do not look for them.
-        also: other kinds as which the same report can be read.
-        about: digests by which it names the image that it looked at.
+        suppressed: number of findings that the scanner ignored; None if the format omits them.
+        packages: number of scanned packages; None if unknown.
+        inconclusive_reason: a message if an empty list of findings proves nothing.
+        failure: an error message if the scan did not finish.
+        reports_exploited: whether the scanner checks for known exploited vulnerabilities.
+        reports_fixes: whether the format shows which findings have a fixed version.
+        declared: the scanner's own totals by severity, if the format has them.
+        subjects: the scan targets, if the format names them.
+        secrets: number of secrets found in files; None if the scanner does not look for them.
+        also: other kinds that can read the same report.
+        about: digests of the scanned image.
     """
 
     tool: str
@@ -67,20 +67,21 @@ class Scan:
 
 @dataclass(frozen=True, slots=True)
 class Scanner:
-    """One form of report.
+    """Reader for one report format.
 
     Attributes:
-        recognises: whether a document is of this form; narrow enough that no other form says yes too.
+        recognizes: returns whether a document is in this format. It must not match any other
+            format.
     """
 
     name: str
-    recognises: Callable[[Json], bool] = field(repr=False)
+    recognizes: Callable[[Json], bool] = field(repr=False)
     read: Callable[[Json], Scan] = field(repr=False)
 
 
-def severity(*said: Json) -> str:
-    """Return the severity by the first word or score that means one."""
-    for each in said:
-        if meant := severity_of(each):
-            return meant
+def severity(*ratings: Json) -> str:
+    """Return the severity of the first valid rating or score, or `unknown`."""
+    for rating in ratings:
+        if level := severity_of(rating):
+            return level
     return UNKNOWN

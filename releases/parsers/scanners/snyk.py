@@ -1,4 +1,7 @@
-"""Snyk: `snyk test --json`, also of several projects at once. It lists a flaw once for each way to it."""
+"""Reader for `snyk test --json`, for one or several projects.
+
+Snyk lists a vulnerability once for each dependency path.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -15,7 +18,7 @@ def _is_project(document: Json) -> bool:
     return "ok" in members and ("vulnerabilities" in members or "error" in members)
 
 
-def _recognises(document: Json) -> bool:
+def _recognizes(document: Json) -> bool:
     if isinstance(document, list):
         return bool(document) and all(map(_is_project, document))
     return _is_project(document)
@@ -24,22 +27,22 @@ def _recognises(document: Json) -> bool:
 def _read(document: Json) -> Scan:
     projects = list(objects(document if isinstance(document, list) else [document]))
     subjects = [_subject(project) for project in projects]
-    # `snyk container test` lists the program's own packages beside those of the operating system.
+    # `snyk container test` lists application packages separately from OS packages.
     projects += [app for project in projects for app in objects(project.get("applications"))]
-    errors = [text(each, "error") for each in projects if "error" in each]
+    errors = [text(project, "error") for project in projects if "error" in project]
     if any(map(_fails_without_findings, projects)):
         errors.append("a project is marked as not ok, but no finding is listed for it.")
-    looked_at = sum(int(number(each.get("dependencyCount")) or 0) for each in projects)
+    dependency_count = sum(int(number(project.get("dependencyCount")) or 0) for project in projects)
     return Scan(
         "Snyk",
         [finding for project in projects for finding in _findings(project)],
         suppressed=sum(
-            len(as_list(as_mapping(each.get("filtered")).get("ignore"))) for each in projects
+            len(as_list(as_mapping(project.get("filtered")).get("ignore"))) for project in projects
         ),
-        packages=looked_at,
+        packages=dependency_count,
         subjects=list(filter(None, subjects)),
-        nothing_measured="" if looked_at else "Snyk looked at no dependency.",
-        failure=f"Snyk failed: {errors[0] or 'it does not say why'}" if errors else "",
+        nothing_measured="" if dependency_count else "Snyk scanned no dependencies.",
+        failure=f"Snyk failed: {errors[0] or 'no reason given'}" if errors else "",
     )
 
 
@@ -53,20 +56,20 @@ def _fails_without_findings(project: Facts) -> bool:
 
 
 def _findings(project: Facts) -> Iterator[Finding]:
-    for flaw in objects(project.get("vulnerabilities")):
-        if flaw.get("type") == "license":
+    for vulnerability in objects(project.get("vulnerabilities")):
+        if vulnerability.get("type") == "license":
             continue
         yield Finding(
-            text(flaw, "id"),
-            text(flaw, "packageName") or text(flaw, "name"),
-            text(flaw, "version"),
-            # `severityWithCritical` stands in reports from before Snyk had that word.
-            severity(flaw.get("severityWithCritical"), flaw.get("severity")),
-            aliases=texts(as_mapping(flaw.get("identifiers")).get("CVE")),
-            score=number(flaw.get("cvssScore")),
-            fixed_in=", ".join(texts(flaw.get("fixedIn"))),
-            epss=number(as_mapping(flaw.get("epssDetails")).get("probability")),
+            text(vulnerability, "id"),
+            text(vulnerability, "packageName") or text(vulnerability, "name"),
+            text(vulnerability, "version"),
+            # `severityWithCritical` is in reports from before Snyk introduced the critical level.
+            severity(vulnerability.get("severityWithCritical"), vulnerability.get("severity")),
+            aliases=texts(as_mapping(vulnerability.get("identifiers")).get("CVE")),
+            score=number(vulnerability.get("cvssScore")),
+            fixed_in=", ".join(texts(vulnerability.get("fixedIn"))),
+            epss=number(as_mapping(vulnerability.get("epssDetails")).get("probability")),
         )
 
 
-READER: Final = Scanner("Snyk", _recognises, _read)
+READER: Final = Scanner("Snyk", _recognizes, _read)
