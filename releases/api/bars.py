@@ -3,6 +3,7 @@
 from typing import Any
 
 from django_filters import rest_framework as filters
+from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -17,7 +18,8 @@ from releases.actions.lift_bar import lift_bar
 from releases.models import Release
 
 
-class BarSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="Bar")
+class QuarantineSerializer(serializers.Serializer[Any]):
     """A quarantine on a digest. It covers everything that contains the digest, under any name."""
 
     id = serializers.IntegerField()
@@ -46,14 +48,16 @@ class BarSerializer(serializers.Serializer[Any]):
     why_lifted = serializers.CharField()
 
 
-class NewBarSerializer(StrictSerializer):
+@extend_schema_serializer(component_name="NewBar")
+class NewQuarantineSerializer(StrictSerializer):
     """The reason for a quarantine and whether it applies to all projects."""
 
     reason = Text(max_length=2000)
     everywhere = serializers.BooleanField(required=False)
 
 
-class LiftSerializer(StrictSerializer):
+@extend_schema_serializer(component_name="Lift")
+class RemoveQuarantineSerializer(StrictSerializer):
     """The reason for removing a quarantine."""
 
     reason = Text(max_length=2000)
@@ -71,23 +75,23 @@ class BarsView(Endpoint):
     queryset = Bar.objects.none()
     filterset_class = BarFilter
 
-    @call("bars", "List quarantines", name="bars_list", answer=BarSerializer(many=True))
+    @call("bars", "List quarantines", name="bars_list", answer=QuarantineSerializer(many=True))
     def get(self, request: Request) -> Response:
         """Covers the projects you can view, newest first.
 
         Use ``standing=true`` to omit removed quarantines.
         """
-        return self.listed(_visible(self), BarSerializer)
+        return self.listed(_visible(self), QuarantineSerializer)
 
 
 class BarView(Endpoint):
     """``bars/{id}/``."""
 
-    @call("bars", "Get a quarantine", name="bars_read", answer=BarSerializer)
+    @call("bars", "Get a quarantine", name="bars_read", answer=QuarantineSerializer)
     def get(self, request: Request, pk: int) -> Response:
         """Returns the quarantine and its reason."""
         return Response(
-            BarSerializer(one(_visible(self).filter(pk=pk), f"no quarantine {pk}")).data
+            QuarantineSerializer(one(_visible(self).filter(pk=pk), f"no quarantine {pk}")).data
         )
 
 
@@ -100,14 +104,14 @@ class LiftBarView(Endpoint):
         "bars",
         "Remove a quarantine",
         name="bars_lift",
-        body=LiftSerializer,
-        answer=BarSerializer,
+        body=RemoveQuarantineSerializer,
+        answer=QuarantineSerializer,
         scope=Scope.RELEASES,
     )
     def post(self, request: Request, pk: int) -> Response:
         """Requires ``bar_content`` in the quarantine's project. Earlier approvals must be given again."""
         quarantine = one(_visible(self).filter(pk=pk), f"no quarantine {pk}")
-        removed = lift_bar(quarantine, **self.body(LiftSerializer), by=self.caller)
+        removed = lift_bar(quarantine, **self.body(RemoveQuarantineSerializer), by=self.caller)
         return Response(_serialize(self, removed))
 
 
@@ -120,8 +124,8 @@ class BarReleaseView(Endpoint):
         "bars",
         "Quarantine a release",
         name="releases_bar",
-        body=NewBarSerializer,
-        answer=BarSerializer,
+        body=NewQuarantineSerializer,
+        answer=QuarantineSerializer,
         status=201,
         scope=Scope.RELEASES,
     )
@@ -132,7 +136,7 @@ class BarReleaseView(Endpoint):
         """
         visible = Release.objects.visible_to(self.caller).select_related("project")
         release = one(visible.filter(pk=pk), f"no release {pk}")
-        quarantine = bar(release, **self.body(NewBarSerializer), by=self.caller)
+        quarantine = bar(release, **self.body(NewQuarantineSerializer), by=self.caller)
         return Response(_serialize(self, quarantine), status=201)
 
 
@@ -145,8 +149,8 @@ class BarVersionView(Endpoint):
         "bars",
         "Quarantine an artifact version",
         name="artifact_versions_bar",
-        body=NewBarSerializer,
-        answer=BarSerializer,
+        body=NewQuarantineSerializer,
+        answer=QuarantineSerializer,
         status=201,
         scope=Scope.RELEASES,
     )
@@ -156,12 +160,12 @@ class BarVersionView(Endpoint):
             "artifact__project"
         )
         version = one(visible.filter(pk=pk), f"no artifact version {pk}")
-        quarantine = bar(version, **self.body(NewBarSerializer), by=self.caller)
+        quarantine = bar(version, **self.body(NewQuarantineSerializer), by=self.caller)
         return Response(_serialize(self, quarantine), status=201)
 
 
 def _serialize(view: Endpoint, row: Bar) -> Any:
-    return BarSerializer(_visible(view).get(pk=row.pk)).data
+    return QuarantineSerializer(_visible(view).get(pk=row.pk)).data
 
 
 def _visible(view: Endpoint) -> Any:

@@ -7,7 +7,7 @@ from typing import Any, Final
 from django.http import HttpResponse
 from django.utils import timezone
 from drf_spectacular.types import OpenApiTypes
-from drf_spectacular.utils import extend_schema
+from drf_spectacular.utils import extend_schema, extend_schema_serializer
 from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -28,7 +28,8 @@ MOST_CHANGES: Final = 500
 """The most changes per day in one response."""
 
 
-class PlannedSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="Planned")
+class PeriodOccurrenceSerializer(serializers.Serializer[Any]):
     """One occurrence of a freeze or change window."""
 
     kind = serializers.ChoiceField(PeriodKind.choices, source="period.kind")
@@ -43,14 +44,16 @@ class PlannedSerializer(serializers.Serializer[Any]):
     )
 
 
-class HeldSerializer(LockSerializer):
+@extend_schema_serializer(component_name="Held")
+class CalendarLockSerializer(LockSerializer):
     """A lock and its environment."""
 
     project = serializers.CharField(source="environment.project.slug")
     environment = serializers.CharField(source="environment.name")
 
 
-class DatedSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="Dated")
+class CalendarChangeSerializer(serializers.Serializer[Any]):
     """A change request with the time it was deployed or is scheduled to start."""
 
     number = serializers.IntegerField()
@@ -67,11 +70,11 @@ class CalendarSerializer(serializers.Serializer[Any]):
 
     since = serializers.DateTimeField()
     until = serializers.DateTimeField()
-    periods = PlannedSerializer(
+    periods = PeriodOccurrenceSerializer(
         many=True, help_text="Every occurrence of a freeze or change window."
     )
-    locks = HeldSerializer(many=True)
-    changes = DatedSerializer(many=True, help_text=f"At most {MOST_CHANGES} per day.")
+    locks = CalendarLockSerializer(many=True)
+    changes = CalendarChangeSerializer(many=True, help_text=f"At most {MOST_CHANGES} per day.")
 
 
 class CalendarView(Endpoint):

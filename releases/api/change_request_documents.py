@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from drf_spectacular.utils import extend_schema_field
+from drf_spectacular.utils import extend_schema_field, extend_schema_serializer
 from rest_framework import serializers
 
 from catalog.api.of_model import shown_of, taken_by
@@ -211,7 +211,8 @@ class DeploymentReadSerializer(serializers.Serializer[Any]):
     finished_at = serializers.DateTimeField(allow_null=True)
 
 
-class RunsThereSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="RunsThere")
+class DeployedArtifactSerializer(serializers.Serializer[Any]):
     """The deployed version of one of the release's artifacts, now or when this deployment started."""
 
     artifact = serializers.CharField()
@@ -323,7 +324,7 @@ class ChangeRequestSerializer(serializers.Serializer[Any]):
         child=serializers.CharField(),
         help_text="Information for approvers. Notices do not block the change.",
     )
-    running = RunsThereSerializer(many=True)
+    running = DeployedArtifactSerializer(many=True)
     goes_back = serializers.BooleanField(help_text="Whether the change is a downgrade.")
     dry_run = DryRunSerializer(
         allow_null=True,

@@ -6,10 +6,10 @@ from rest_framework.response import Response
 from catalog.api.describe import call
 from catalog.models import TokenScope as Scope
 from releases.api.periods import (
-    LiftPeriodSerializer,
     NewPeriodSerializer,
     PeriodEndpoint,
     PeriodSerializer,
+    RemovePeriodSerializer,
 )
 from releases.models import PeriodKind
 
@@ -25,8 +25,9 @@ class NewChangeWindowSerializer(NewPeriodSerializer):
 class ChangeWindowsView(PeriodEndpoint):
     """``change-windows/``."""
 
-    kind, shape = PeriodKind.WINDOW, ChangeWindowSerializer
-    asked = NewChangeWindowSerializer
+    kind = PeriodKind.WINDOW
+    response_serializer = ChangeWindowSerializer
+    request_serializer = NewChangeWindowSerializer
 
     @call(
         "calendar",
@@ -36,7 +37,7 @@ class ChangeWindowsView(PeriodEndpoint):
     )
     def get(self, request: Request) -> Response:
         """Covers the projects you can view, newest first. Use ``standing=true`` to omit removed windows."""
-        return self.listed(self.visible(), self.shape)
+        return self.listed(self.visible(), self.response_serializer)
 
     @call(
         "calendar",
@@ -58,8 +59,9 @@ class ChangeWindowsView(PeriodEndpoint):
 class ChangeWindowView(PeriodEndpoint):
     """``change-windows/{id}/``."""
 
-    kind, shape = PeriodKind.WINDOW, ChangeWindowSerializer
-    asked = NewChangeWindowSerializer
+    kind = PeriodKind.WINDOW
+    response_serializer = ChangeWindowSerializer
+    request_serializer = NewChangeWindowSerializer
 
     @call(
         "calendar",
@@ -69,7 +71,7 @@ class ChangeWindowView(PeriodEndpoint):
     )
     def get(self, request: Request, pk: int) -> Response:
         """Returns the change window and its reason."""
-        return Response(self.shape(self.found(pk)).data)
+        return Response(self.response_serializer(self.found(pk)).data)
 
     @call(
         "calendar",
@@ -87,13 +89,14 @@ class ChangeWindowView(PeriodEndpoint):
 class LiftChangeWindowView(PeriodEndpoint):
     """``change-windows/{id}/lift/``."""
 
-    kind, shape = PeriodKind.WINDOW, ChangeWindowSerializer
+    kind = PeriodKind.WINDOW
+    response_serializer = ChangeWindowSerializer
 
     @call(
         "calendar",
         "Remove a change window",
         name="change_windows_lift",
-        body=LiftPeriodSerializer,
+        body=RemovePeriodSerializer,
         answer=ChangeWindowSerializer,
         scope=Scope.CHANGES,
     )

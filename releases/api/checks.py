@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -39,7 +40,8 @@ class CheckSerializer(StrictSerializer):
     kind = serializers.ChoiceField(ChangeKind.choices, required=False)
 
 
-class CheckedSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="Checked")
+class DryRunOutcomeSerializer(serializers.Serializer[Any]):
     """The result of a dry run."""
 
     would_pass = serializers.BooleanField(
@@ -63,7 +65,7 @@ class CheckView(Endpoint):
         "Dry-run a change request",
         name="change_requests_check",
         body=CheckSerializer,
-        answer=CheckedSerializer,
+        answer=DryRunOutcomeSerializer,
         scope=Scope.READ,
     )
     def post(self, request: Request, slug: str) -> Response:
@@ -116,4 +118,4 @@ class CheckView(Endpoint):
                 "next_opening": evaluation.start.next_opening,
             },
         }
-        return Response(CheckedSerializer(data).data)
+        return Response(DryRunOutcomeSerializer(data).data)

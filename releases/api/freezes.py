@@ -8,10 +8,10 @@ from catalog.api.describe import call
 from catalog.api.strict import Choice
 from catalog.models import TokenScope as Scope
 from releases.api.periods import (
-    LiftPeriodSerializer,
     NewPeriodSerializer,
     PeriodEndpoint,
     PeriodSerializer,
+    RemovePeriodSerializer,
 )
 from releases.calendar.periods import LET_THROUGH
 from releases.models import PeriodKind, UnderWay
@@ -37,12 +37,14 @@ class NewFreezeSerializer(NewPeriodSerializer):
 class FreezesView(PeriodEndpoint):
     """``freezes/``."""
 
-    kind, shape, asked = PeriodKind.FREEZE, FreezeSerializer, NewFreezeSerializer
+    kind = PeriodKind.FREEZE
+    response_serializer = FreezeSerializer
+    request_serializer = NewFreezeSerializer
 
     @call("calendar", "List freezes", name="freezes_list", answer=FreezeSerializer(many=True))
     def get(self, request: Request) -> Response:
         """Covers the projects you can view, newest first. Use ``standing=true`` to omit removed freezes."""
-        return self.listed(self.visible(), self.shape)
+        return self.listed(self.visible(), self.response_serializer)
 
     @call(
         "calendar",
@@ -61,12 +63,14 @@ class FreezesView(PeriodEndpoint):
 class FreezeView(PeriodEndpoint):
     """``freezes/{id}/``."""
 
-    kind, shape, asked = PeriodKind.FREEZE, FreezeSerializer, NewFreezeSerializer
+    kind = PeriodKind.FREEZE
+    response_serializer = FreezeSerializer
+    request_serializer = NewFreezeSerializer
 
     @call("calendar", "Get a freeze", name="freezes_read", answer=FreezeSerializer)
     def get(self, request: Request, pk: int) -> Response:
         """Returns the freeze and its reason."""
-        return Response(self.shape(self.found(pk)).data)
+        return Response(self.response_serializer(self.found(pk)).data)
 
     @call(
         "calendar",
@@ -84,13 +88,14 @@ class FreezeView(PeriodEndpoint):
 class LiftFreezeView(PeriodEndpoint):
     """``freezes/{id}/lift/``."""
 
-    kind, shape = PeriodKind.FREEZE, FreezeSerializer
+    kind = PeriodKind.FREEZE
+    response_serializer = FreezeSerializer
 
     @call(
         "calendar",
         "Remove a freeze",
         name="freezes_lift",
-        body=LiftPeriodSerializer,
+        body=RemovePeriodSerializer,
         answer=FreezeSerializer,
         scope=Scope.CHANGES,
     )

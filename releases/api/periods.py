@@ -3,6 +3,7 @@
 from typing import Any, ClassVar
 
 from django_filters import rest_framework as filters
+from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 from rest_framework.response import Response
 
@@ -56,7 +57,8 @@ class NewPeriodSerializer(StrictSerializer):
     environments = serializers.ListField(child=Text(max_length=63), required=False, max_length=500)
 
 
-class LiftPeriodSerializer(StrictSerializer):
+@extend_schema_serializer(component_name="LiftPeriod")
+class RemovePeriodSerializer(StrictSerializer):
     """The reason for removing a freeze or change window."""
 
     reason = Text(max_length=2000)
@@ -76,8 +78,8 @@ class PeriodEndpoint(Endpoint):
     filterset_class = PeriodFilter
     required_scope = Scope.CHANGES
     kind: ClassVar[PeriodKind]
-    shape: ClassVar[type[PeriodSerializer]]
-    asked: ClassVar[type[NewPeriodSerializer]]
+    response_serializer: ClassVar[type[PeriodSerializer]]
+    request_serializer: ClassVar[type[NewPeriodSerializer]]
 
     def visible(self) -> Any:
         return Period.objects.as_seen_by(self.caller).filter(kind=self.kind)
@@ -87,20 +89,20 @@ class PeriodEndpoint(Endpoint):
         return period
 
     def answer_with(self, period: Period, status: int = 200) -> Response:
-        return Response(self.shape(self.found(period.pk)).data, status=status)
+        return Response(self.response_serializer(self.found(period.pk)).data, status=status)
 
     def made(self) -> Response:
-        fields = self._with_projects(self.body(self.asked))
+        fields = self._with_projects(self.body(self.request_serializer))
         return self.answer_with(set_period(self.kind, **fields, by=self.caller), status=201)
 
     def changed(self, pk: int) -> Response:
         period = self.found(pk)
-        fields = self._with_projects(self.body(self.asked, partial=True))
+        fields = self._with_projects(self.body(self.request_serializer, partial=True))
         return self.answer_with(change_period(period, **fields, by=self.caller))
 
     def lifted(self, pk: int) -> Response:
         return self.answer_with(
-            lift_period(self.found(pk), **self.body(LiftPeriodSerializer), by=self.caller)
+            lift_period(self.found(pk), **self.body(RemovePeriodSerializer), by=self.caller)
         )
 
     def _with_projects(self, fields: dict[str, Any]) -> dict[str, Any]:

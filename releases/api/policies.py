@@ -4,6 +4,7 @@ from typing import Any
 
 from django_filters import rest_framework as filters
 from drf_spectacular.types import OpenApiTypes
+from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -68,7 +69,8 @@ class NewPolicySerializer(StrictSerializer):
     title = Text(max_length=100, required=False, allow_blank=True)
 
 
-class WantedPolicySerializer(StrictSerializer):
+@extend_schema_serializer(component_name="WantedPolicy")
+class PolicyReferenceSerializer(StrictSerializer):
     """A published policy version, identified by policy name and version number."""
 
     policy = Text(max_length=63)
@@ -218,14 +220,14 @@ class EnvironmentPolicyView(Endpoint):
         "policies",
         "Activate a policy version in an environment",
         name="environment_policy_activate",
-        body=WantedPolicySerializer,
+        body=PolicyReferenceSerializer,
         answer=ActivationSerializer,
         scope=Scope.ADMIN,
     )
     def put(self, request: Request, slug: str, name: str) -> Response:
         """Requires ``activate_policy`` in the environment. Open change requests are re-evaluated."""
         environment = self.environment(slug, name)
-        params = self.body(WantedPolicySerializer)
+        params = self.body(PolicyReferenceSerializer)
         version = find_version(params["policy"], params["version"])
         return Response(
             ActivationSerializer(activate_policy(environment, version, by=self.caller)).data

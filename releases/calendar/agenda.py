@@ -63,7 +63,7 @@ WHERE c.place <= %(most)s ORDER BY c.moment, c.number
 
 
 class Change(NamedTuple):
-    """A change request in the calendar. ``that_day`` is the total number of changes on its day."""
+    """A change request in the calendar. ``day_total`` is the total number of changes on its day."""
 
     number: int
     moment: datetime
@@ -132,7 +132,7 @@ def agenda_of(
 
     Args:
         zone: The time zone used to group changes by day.
-        max_per_day: The number of changes to return per day. ``that_day`` has the full count.
+        max_per_day: The number of changes to return per day. ``day_total`` has the full count.
     """
     projects, now = wanted.projects(user), timezone.now()
     rows = _periods(user, min(since, now), projects, wanted.tier)

@@ -128,7 +128,7 @@ class Holding:
     """A restriction that blocks deployments at a given time.
 
     Attributes:
-        what: ``freeze``, ``window`` (all windows of one scope are closed) or ``lock``.
+        kind: ``freeze``, ``window`` (all windows of one scope are closed) or ``lock``.
         pk: The ID of the freeze or lock, or of the oldest window in the closed scope.
         until: When the restriction ends, or None if it has no end.
     """

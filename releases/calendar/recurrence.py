@@ -195,9 +195,9 @@ def until(rule: str, timestamp: datetime) -> str:
     return ";".join(f"{name}={value}" for name, value in parts.items())
 
 
-def parts_of(typed: str) -> dict[str, str]:
+def parts_of(rule: str) -> dict[str, str]:
     """Parse a rule into its named parts, such as ``FREQ``."""
-    text = typed.strip().upper().removeprefix("RRULE:")
+    text = rule.strip().upper().removeprefix("RRULE:")
     pairs = [part.partition("=") for part in text.split(";") if part]
     parts = {name.strip(): value.strip() for name, _, value in pairs}
     if not parts or len(parts) < len(pairs) or not all(parts.values()):

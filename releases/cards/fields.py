@@ -28,7 +28,7 @@ class Shape(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Column:
-    """A table column. If ``words`` is set, the value must be one of those choices."""
+    """A table column. If ``choices`` is set, the value must be one of them."""
 
     name: str
     title: str
@@ -48,7 +48,7 @@ class CardField:
     Attributes:
         name: The key in documents and in the API.
         columns: The columns of a table field. The first is required in every row.
-        words: The choices of a choice field.
+        choices: The allowed values of a choice field.
         is_required: Whether a complete card must have a value.
     """
 

@@ -145,7 +145,7 @@ def _alone(dataset: Dataset, others: set[str], change: str, owner_label: str) ->
     return change, ""
 
 
-def _line(old: Dataset | None, new: Dataset | None, change: str, sentence: str) -> DataLine:
+def _line(old: Dataset | None, new: Dataset | None, change: str, explanation: str) -> DataLine:
     pins = _pair(old, new)
     dataset = new or old
     if dataset is None:
@@ -154,7 +154,7 @@ def _line(old: Dataset | None, new: Dataset | None, change: str, sentence: str) 
         name=dataset.name,
         context=dataset.context,
         change=change,
-        sentence=sentence,
+        sentence=explanation,
         old_digest=pins[0].digest if pins[0] else "",
         old_strength=pins[0].strength if pins[0] else "",
         old_said_by=pins[0].said_by if pins[0] else "",

@@ -17,7 +17,7 @@ from releases.policy_document import Policy
 
 @dataclass(frozen=True, kw_only=True)
 class Choice:
-    """An option in the environment selector. ``serves`` is the deployed version."""
+    """An option in the environment selector. It includes the version deployed there."""
 
     name: str
     is_current: bool

@@ -49,7 +49,7 @@ class NewPolicyForm(forms.Form):
         required=False,
         choices=lambda: [
             ("", "Example with tests and two approver groups"),
-            *((name, each["title"]) for name, each in known_presets().items()),
+            *((name, preset["title"]) for name, preset in known_presets().items()),
         ],
         help_text=(
             "The starting point for the first version, which you can edit before publishing. "
@@ -275,8 +275,10 @@ class ActivateForm(forms.Form):
             field.choices = [
                 ("", "Select an environment"),
                 *(
-                    (project, [(place.pk, place.name) for place in group])
-                    for project, group in groupby(environments, lambda place: place.project.name)
+                    (project, [(environment.pk, environment.name) for environment in group])
+                    for project, group in groupby(
+                        environments, lambda environment: environment.project.name
+                    )
                 ),
             ]
 

@@ -44,9 +44,9 @@ class Signers:
 
     Attributes:
         key: Identifies the rule for removal.
-        signed: The changes that the rule applies to.
-        sentence: A description of the rule.
-        people: The approvers' names. Absent users come last, with their return date.
+        scope: The changes that the rule applies to.
+        description: A description of the rule.
+        approvers: The approvers' names. Absent users come last, with their return date.
     """
 
     key: str
@@ -146,7 +146,7 @@ def without(document: Any, key: str) -> tuple[Any, str]:
 
 
 def toggle_require_ci(document: Any, key: str) -> tuple[Any, str]:
-    """Return the document with ``require_ci`` of one gate switched, and a message that says so.
+    """Return the document with ``require_ci`` of one gate switched, and a confirmation message.
 
     Raises:
         InvalidInput: the document has no such gate.

@@ -58,7 +58,7 @@ class RowsField(forms.Field):
 
 @dataclass(frozen=True, kw_only=True)
 class Cell:
-    """One table input. It is a select if ``words`` lists choices."""
+    """One table input. It is a select if it has ``choices``."""
 
     id: str
     name: str
@@ -75,7 +75,7 @@ class Cell:
 
 @dataclass(frozen=True, kw_only=True)
 class RowShown:
-    """One rendered row. ``place`` is the value of its remove button."""
+    """One rendered row. ``key`` is the value of its remove button."""
 
     number: int
     place: str

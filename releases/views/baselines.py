@@ -57,7 +57,7 @@ class RemoveBaseline(PageAction, BaselinesPage):
 class EditBaseline(PageAction):
     """``/baseline-policies/-/edit/``.
 
-    The form is submitted with GET and shows the replay. POST to the same URL activates what was replayed.
+    The form is submitted with GET and shows the replay. POST to the same URL activates the baseline.
     ``?policy=<name>`` fills the form from that policy's baseline and newest published version.
     """
 

@@ -207,5 +207,5 @@ def _document_in(form: forms.Form) -> Any:
 
 def _problem(message: str) -> tuple[str, str]:
     """Split a validation error into its JSON path and message. The path may be empty."""
-    path, _, sentence = message.partition(": ")
-    return (path, sentence) if path.startswith("$") and sentence else ("", message)
+    path, _, detail = message.partition(": ")
+    return (path, detail) if path.startswith("$") and detail else ("", message)
