@@ -1,4 +1,4 @@
-"""Other systems: CI adapters and alerts in, webhooks and notifications out."""
+"""Integrations with external systems: CI gates, alerts, Git providers, tickets and notifications."""
 
 from django.apps import AppConfig
 

@@ -1,6 +1,7 @@
-"""Call another system and say, in one of three ways, that it came to nothing.
+"""HTTP client for integrations.
 
-Whoever has something to send decides by these what comes next: try again later, leave this one out, or stop.
+Classifies failures as transient (retry), permanent (drop the message) or gone (end the
+subscription).
 """
 
 from collections.abc import Collection, Mapping
@@ -15,34 +16,34 @@ from catalog.secrets.reference import SecretRef
 from catalog.secrets.store import read_secret
 
 LONGEST_WAIT: Final = 6 * 3600.0
-"""Seconds. Who asks for more is asked again after this."""
+"""Upper limit, in seconds, for a Retry-After value."""
 _SHOWN: Final = 200
 _LARGEST: Final = 4 * 1024 * 1024
-"""Bytes of an answer; a list of GitLab has some kilobytes for each row."""
+"""Large enough for GitLab's list responses, which take several kilobytes per row."""
 
 
 class NotDone(Exception):
-    """Base; ``sentence`` says for people what happened."""
+    """Base class for failed calls to an external system. ``message`` is shown to users."""
 
-    def __init__(self, sentence: str) -> None:
-        super().__init__(sentence)
-        self.sentence = sentence
+    def __init__(self, message: str) -> None:
+        super().__init__(message)
+        self.sentence = message
 
 
 class Away(NotDone):
-    """Trying again may help; ``wait`` is the seconds that the other side asked for."""
+    """A retry may succeed. ``retry_after`` is the delay in seconds that the server requested."""
 
-    def __init__(self, sentence: str, *, wait: float | None = None) -> None:
-        super().__init__(sentence)
+    def __init__(self, message: str, *, wait: float | None = None) -> None:
+        super().__init__(message)
         self.wait = None if wait is None else min(wait, LONGEST_WAIT)
 
 
 class Refused(NotDone):
-    """The other side will never take this one; others it may."""
+    """The server rejected this request and will not accept it on retry. Other requests may succeed."""
 
 
 class Gone(NotDone):
-    """Nobody is there any more, and nothing more is to be sent."""
+    """The endpoint no longer exists, so nothing more should be sent to it."""
 
 
 def call(
@@ -55,70 +56,73 @@ def call(
     gone: Collection[int] = (HTTPStatus.GONE,),
     hidden: Collection[str] = (),
 ) -> Answer:
-    """Send JSON, or bytes as they are, through the guard, and return an answer that says yes.
+    """Send a request through the outbound guard and return the successful response.
 
     Args:
-        url: whole; the guard decides whether it may be called.
-        body: what is written as JSON; bytes are sent as they are.
-        headers: beside those that every call has.
-        method: of HTTP.
-        final: statuses that blame what was sent.
-        gone: statuses that say that nobody is there any more.
-        hidden: secrets that an answer may repeat.
+        url: absolute URL, which the guard must allow.
+        body: encoded as JSON; bytes are sent unchanged.
+        headers: added to the default headers.
+        method: the HTTP method.
+        final: status codes that mean the request itself is invalid.
+        gone: status codes that mean the endpoint no longer exists.
+        hidden: secrets to redact from error messages.
 
     Raises:
-        Away: no answer, or one that may be another one later.
-        Refused: what was sent will never be taken.
-        Gone: the receiver does not exist any more.
+        TransientError: there was no response, or a retry may succeed.
+        PermanentError: the request will never be accepted.
+        EndpointGone: the endpoint no longer exists.
     """
     content = body if isinstance(body, bytes) else orjson.dumps(body)
-    usual = {"content-type": "application/json", "user-agent": "Gatehouse"}
+    default_headers = {"content-type": "application/json", "user-agent": "Gatehouse"}
     try:
-        answer = send(method, url, content, {**usual, **(headers or {})}, largest=_LARGEST)
+        response = send(
+            method, url, content, {**default_headers, **(headers or {})}, largest=_LARGEST
+        )
     except OutgoingRefused as error:
-        # The operator may allow the host tomorrow; then what waits leaves.
+        # Transient, because the operator may allow the host later.
         raise Away(error.sentence) from error
     except OutgoingError as error:
         raise Away(error.sentence) from error
-    if HTTPStatus.OK <= answer.status < HTTPStatus.MULTIPLE_CHOICES:
-        return answer
-    sentence = _sentence(answer, hidden)
-    if answer.status in gone:
-        raise Gone(sentence)
-    if answer.status in final:
-        raise Refused(sentence)
-    raise Away(sentence, wait=answer.wait)
+    if HTTPStatus.OK <= response.status < HTTPStatus.MULTIPLE_CHOICES:
+        return response
+    message = _sentence(response, hidden)
+    if response.status in gone:
+        raise Gone(message)
+    if response.status in final:
+        raise Refused(message)
+    raise Away(message, wait=response.wait)
 
 
-def document(answer: Answer) -> Any:
-    """Return the JSON of an answer that says yes.
+def document(response: Answer) -> Any:
+    """Return the JSON body of a successful response.
 
     Raises:
-        Away: there is none, or not all of it came.
+        TransientError: the body is not JSON or is truncated.
     """
     try:
-        return orjson.loads(answer.content)
+        return orjson.loads(response.content)
     except orjson.JSONDecodeError as error:
-        raise Away(
-            "It answered with something else than JSON. Is that the address of its API?"
-        ) from error
+        raise Away("The response is not JSON. Check that the URL points to the API.") from error
 
 
-def _sentence(answer: Answer, hidden: Collection[str]) -> str:
-    if HTTPStatus.MULTIPLE_CHOICES <= answer.status < HTTPStatus.BAD_REQUEST:
-        return f"It answered {answer.status} and points elsewhere, which Gatehouse does not follow."
-    said = "".join(c for c in answer.text if c.isprintable())
+def _sentence(response: Answer, hidden: Collection[str]) -> str:
+    if HTTPStatus.MULTIPLE_CHOICES <= response.status < HTTPStatus.BAD_REQUEST:
+        return (
+            f"The server responded with a redirect (HTTP {response.status}). Gatehouse does not "
+            "follow redirects."
+        )
+    excerpt = "".join(char for char in response.text if char.isprintable())
     for secret in hidden:
-        said = said.replace(secret, "[removed]") if secret else said
-    said = said[:_SHOWN].strip()
-    return f"It answered {answer.status}" + (f": {said}" if said else ".")
+        excerpt = excerpt.replace(secret, "[removed]") if secret else excerpt
+    excerpt = excerpt[:_SHOWN].strip()
+    return f"The server returned HTTP {response.status}" + (f": {excerpt}" if excerpt else ".")
 
 
 def load_secret(ref: SecretRef) -> str:
     """Return a secret's value.
 
     Raises:
-        Away: it is missing, or not bound to this project and host. Both can be fixed later.
+        TransientError: the secret is missing, or not bound to this project and host. Both can be fixed later.
     """
     try:
         return read_secret(ref)

@@ -1,4 +1,4 @@
-"""What the notifier's process does for other systems: ``ERRAND`` in an app's ``errand.py``."""
+"""Background jobs of the notifier process. An app defines ``ERRAND`` in its ``errand.py``."""
 
 from collections.abc import Sequence
 from functools import cache
@@ -8,21 +8,21 @@ from common.plugins import load_app_modules
 
 
 class Errand(Protocol):
-    """Work for many receivers, none of which waits for another."""
+    """Recurring work for many recipients, each processed independently."""
 
     name: str
 
     def look(self) -> None:
-        """Find out what is new. Called twice a second, so it is one quick statement when nothing is."""
+        """Discover new work. Called twice a second, so it must be one fast query when idle."""
 
     def due(self) -> Sequence[int]:
-        """Return for whom there is something to do now."""
+        """Return the IDs of the recipients that have work due."""
 
     def run(self, pk: int, *, worker: str) -> None:
-        """Do it; in a thread of its own."""
+        """Process one recipient. Runs in its own thread."""
 
 
 @cache
 def errands() -> Sequence[Errand]:
-    """Return those of every app."""
+    """Return the jobs of all installed apps."""
     return [module.ERRAND for module in load_app_modules("errand")]

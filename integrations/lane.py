@@ -1,4 +1,4 @@
-"""Another system that one worker at a time calls, and that is left alone when it does not answer."""
+"""Lease and backoff state for an external system that one worker at a time calls."""
 
 from datetime import timedelta
 from typing import Final, Self
@@ -13,16 +13,18 @@ from integrations.calling import Away
 
 LEASE: Final = timedelta(seconds=120)
 REST: Final = timedelta(seconds=2)
-"""Between two looks at what waits there."""
+"""The minimum interval between two polls."""
 LONGEST_PAUSE: Final = 300.0
-"""Seconds for which a system that does not answer is left alone."""
+"""The longest backoff after repeated failures."""
 
 
 class Lane(models.Model):
-    """What every row of that kind has.
+    """Abstract model for a connection that is leased to one worker and backs off on failure.
 
     Attributes:
-        failures: calls in a row that came to nothing; ``trouble`` says why, ``not_before`` when the next is.
+        failures: the number of consecutive failed calls.
+        trouble: the last error message.
+        not_before: the earliest time of the next call.
     """
 
     failures = models.IntegerField(default=0)
@@ -35,12 +37,12 @@ class Lane(models.Model):
 
     @classmethod
     def free(cls) -> Q:
-        """Return the condition that nobody is busy with it."""
+        """Return the condition that no worker holds the lease."""
         return unleased(timezone.now())
 
     @classmethod
     def rested(cls) -> Q:
-        """Return the condition that it may be called again, also after the clock was set back."""
+        """Return the condition that the backoff has elapsed, even if the clock was set back."""
         now = timezone.now()
         return (
             Q(not_before=None) | Q(not_before__lte=now) | Q(failures=0, not_before__gt=now + LEASE)
@@ -49,19 +51,19 @@ class Lane(models.Model):
     @classmethod
     @transaction.atomic(durable=True)
     def take(cls, pk: int) -> Self | None:
-        """Take the lease; None when another has it."""
+        """Acquire the lease and return the row, or None if another worker holds it."""
         rows = cls._default_manager.select_for_update(skip_locked=True, of=("self",))
-        found = rows.filter(cls.free(), pk=pk).first()
-        if found is not None:
-            Lease(found, LEASE, holder_field=None).acquire()
-        return found
+        connection = rows.filter(cls.free(), pk=pk).first()
+        if connection is not None:
+            Lease(connection, LEASE, holder_field=None).acquire()
+        return connection
 
-    def give_back(self, trouble: Away | None = None) -> None:
-        """Give the lease back; after trouble, leave the system alone for a while that grows."""
+    def give_back(self, error: Away | None = None) -> None:
+        """Release the lease. After a failure, back off exponentially."""
         failures, message, delay = 0, "", REST
-        if trouble is not None:
-            failures, message = self.failures + 1, trouble.sentence
-            seconds = trouble.wait or jitter(backoff(failures, initial=2, maximum=LONGEST_PAUSE))
+        if error is not None:
+            failures, message = self.failures + 1, error.sentence
+            seconds = error.wait or jitter(backoff(failures, initial=2, maximum=LONGEST_PAUSE))
             delay = timedelta(seconds=seconds)
         Lease(self, LEASE, holder_field=None).release(
             failures=failures, trouble=message, not_before=timezone.now() + delay

@@ -1,7 +1,7 @@
-"""The notifier's loop: one thread for each receiver for whom there is something to do.
+"""The notifier's main loop, which runs one thread per recipient with due work.
 
-A process of its own, like the streamer and for the same reasons (docs/adr/0021): a receiver that hangs keeps
-a thread of this one busy and nobody's deployment, and messages leave while the broker is away.
+It is a separate process, like the streamer (docs/adr/0021), so that a hanging recipient cannot
+delay deployments and messages are sent while the broker is down.
 """
 
 import logging
@@ -19,7 +19,7 @@ from catalog.heartbeats import SILENT_AFTER, send_heartbeat
 from integrations.errands import Errand, errands
 
 INTERVAL: Final = 0.5
-"""Seconds between two looks."""
+"""The time between two polls."""
 THREADS: Final = 16
 
 log = logging.getLogger("gatehouse.notifier")
@@ -27,10 +27,10 @@ log = logging.getLogger("gatehouse.notifier")
 
 @dataclass
 class Notifier:
-    """Goes round until it is told to stop; outlives every loss of database and network.
+    """Runs the notifier jobs until stopped, surviving database and network outages.
 
     Attributes:
-        stopping: set to let it end; what is being sent is finished or given up after its time.
+        stopping: set to shut down. Requests in progress finish or time out.
     """
 
     stopping: threading.Event = field(default_factory=threading.Event)
@@ -38,55 +38,55 @@ class Notifier:
     _busy: dict[tuple[str, int], Future[None]] = field(default_factory=dict)
 
     def run(self) -> None:
-        """Go round."""
-        # In a thread of its own: a cache that hangs holds up no message.
+        """Poll for work until stopped."""
+        # A separate thread, so that an unresponsive cache delays no message.
         threading.Thread(target=self._show_life, name="heartbeat", daemon=True).start()
-        with ThreadPoolExecutor(THREADS, thread_name_prefix="notify") as threads:
+        with ThreadPoolExecutor(THREADS, thread_name_prefix="notify") as executor:
             while not self.stopping.is_set():
                 close_old_connections()
-                for errand in errands():
-                    self._round(errand, threads)
+                for job in errands():
+                    self._round(job, executor)
                 self.stopping.wait(INTERVAL)
 
     def once(self) -> None:
-        """Do everything that is due, one after the other."""
-        for errand in errands():
-            errand.look()
-            for pk in errand.due():
-                self._do(errand, pk)
+        """Run all due work sequentially."""
+        for job in errands():
+            job.look()
+            for pk in job.due():
+                self._do(job, pk)
 
     def _show_life(self) -> None:
         while not self.stopping.is_set():
             send_heartbeat("notifier")
             self.stopping.wait(SILENT_AFTER / 4)
 
-    def _round(self, errand: Errand, threads: ThreadPoolExecutor) -> None:
+    def _round(self, job: Errand, executor: ThreadPoolExecutor) -> None:
         try:
-            errand.look()
-            due = errand.due()
+            job.look()
+            due = job.due()
         except DatabaseError as error:
-            log.warning("The database does not answer as it should: %s", str(error).strip())
+            log.warning("Database error: %s", str(error).strip())
             return
-        except Exception:  # one errand must not stop the others, nor end without a word
-            log.exception("%s: what is new could not be read", errand.name)
+        except Exception:  # log it, and keep the other jobs running
+            log.exception("%s: failed to find due work", job.name)
             return
         self._busy = {key: future for key, future in self._busy.items() if not future.done()}
         for pk in due:
-            if (errand.name, pk) not in self._busy:
-                self._busy[errand.name, pk] = threads.submit(self._in_thread, errand, pk)
+            if (job.name, pk) not in self._busy:
+                self._busy[job.name, pk] = executor.submit(self._in_thread, job, pk)
 
-    def _in_thread(self, errand: Errand, pk: int) -> None:
+    def _in_thread(self, job: Errand, pk: int) -> None:
         if self.stopping.is_set():
             return
         try:
-            self._do(errand, pk)
+            self._do(job, pk)
         except DatabaseError as error:
-            log.warning("%s %s waits for the database: %s", errand.name, pk, str(error).strip())
-        except Exception:  # one receiver must not stop the others; it is due again
-            log.exception("%s %s: what is due could not be done", errand.name, pk)
+            log.warning("%s %s postponed by a database error: %s", job.name, pk, str(error).strip())
+        except Exception:  # keep the other recipients running; this one is retried
+            log.exception("%s %s: job failed", job.name, pk)
         finally:
             connection.close()
 
-    def _do(self, errand: Errand, pk: int) -> None:
+    def _do(self, job: Errand, pk: int) -> None:
         with coming_from(Origin("worker")):
-            errand.run(pk, worker=self._name)
+            job.run(pk, worker=self._name)

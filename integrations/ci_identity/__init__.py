@@ -1,1 +1,1 @@
-"""CI without stored secrets: a job shows what its CI says of it, and gets a token for fifteen minutes."""
+"""OIDC authentication for CI jobs: a job exchanges its identity token for a 15-minute API token."""

@@ -1,4 +1,4 @@
-"""CI without stored secrets."""
+"""App configuration for OIDC authentication of CI jobs."""
 
 from django.apps import AppConfig
 

@@ -1,20 +1,20 @@
-"""What can happen between a CI and a machine."""
+"""Audit events for OIDC trusts."""
 
 from audit.names import EventName
 
 
 class CiIdentityEvent(EventName):
-    """Events of trusts."""
+    """Changes to OIDC trusts, and sign-ins that use them."""
 
     TRUSTED = (
         "ci_identity.trusted",
-        "{actor} let jobs of {object} act as {account}.",
+        "{actor} allowed CI jobs of {object} to authenticate as {account}.",
     )
     TRUST_ENDED = (
         "ci_identity.trust_ended",
-        "{actor} ended that jobs of {object} act as {account}.",
+        "{actor} revoked the OIDC trust of {account} for {object}.",
     )
     SIGNED_IN = (
         "ci_identity.signed_in",
-        "A job of {object} signed in as {account}: {job}.",
+        "A CI job of {object} signed in as {account}: {job}.",
     )

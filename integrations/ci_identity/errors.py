@@ -1,21 +1,21 @@
-"""Why a job gets no token. Each is a 403: the job shows who it is, and that does not do."""
+"""Errors that reject a token exchange. All map to HTTP 403."""
 
 from catalog.errors import NotPermitted
 
 
 class IdentityRefused(NotPermitted):
-    """The identity token is none that this portal believes."""
+    """The identity token failed verification."""
 
     code = "identity_refused"
 
 
 class IdentityNotTrusted(NotPermitted):
-    """The token may be good, and nobody trusts that job here."""
+    """No OIDC trust matches the job. The token itself may be valid."""
 
     code = "identity_not_trusted"
 
 
 class IdentityUsed(NotPermitted):
-    """Somebody has used this token."""
+    """The identity token has already been exchanged."""
 
     code = "identity_used"

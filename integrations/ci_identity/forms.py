@@ -1,4 +1,4 @@
-"""What people type to let jobs of a repository in."""
+"""The form for adding an OIDC trust."""
 
 import json
 from typing import Any
@@ -9,21 +9,21 @@ from integrations.ci_identity.issuers.port import Issuer
 
 
 class TrustForm(forms.Form):
-    """The identity of a repository, and what else has to be so."""
+    """The IDs of a repository, and optional claims that jobs must also match."""
 
     issuer = forms.CharField(
-        label="Issuer", max_length=500, help_text="The address that vouches for the jobs."
+        label="Issuer", max_length=500, help_text="The URL of the OIDC issuer."
     )
     claims = forms.CharField(
-        label="Only where",
+        label="Additional claims",
         required=False,
         widget=forms.Textarea(attrs={"rows": 3}),
     )
     keys = forms.CharField(
-        label="Keys of the issuer",
+        label="Issuer keys",
         required=False,
         widget=forms.Textarea(attrs={"rows": 3}),
-        help_text="Its JWKS, where the portal cannot reach it. Leave it empty otherwise.",
+        help_text="The issuer's JWKS. Leave empty unless Gatehouse cannot reach the issuer.",
     )
 
     def __init__(self, kind: Issuer, data: Any = None) -> None:
@@ -31,44 +31,48 @@ class TrustForm(forms.Form):
         self.kind = kind
         self.fields["issuer"].initial = kind.usual
         if kind.like:
-            self.fields["issuer"].help_text = f"The address that vouches for the jobs: {kind.like}."
-        last = list(kind.identity)[-1]
+            self.fields["issuer"].help_text = f"The URL of the OIDC issuer, such as {kind.like}."
+        last_claim = list(kind.identity)[-1]
         self.parts = {f"claims.{name}": name for name in kind.identity}
         for field, name in self.parts.items():
-            help_text = kind.where if name == last else ""
+            help_text = kind.where if name == last_claim else ""
             self.fields[field] = forms.CharField(label=name, max_length=500, help_text=help_text)
-        further = ", ".join(kind.further)
+        optional_claims = ", ".join(kind.further)
         self.fields[
             "claims"
-        ].help_text = f"One a line, such as {kind.example}. Known are {further}."
+        ].help_text = f"One per line, such as {kind.example}. Supported claims: {optional_claims}."
         self.order_fields(["issuer", *self.parts, "claims", "keys"])
         if not kind.further:
             del self.fields["claims"]
 
     def clean_claims(self) -> dict[str, str]:
-        """Return the further claims by their names."""
+        """Parse the ``name=value`` lines into a dictionary."""
         lines = [line.strip() for line in self.cleaned_data["claims"].splitlines() if line.strip()]
-        if wrong := [line for line in lines if "=" not in line]:
-            raise forms.ValidationError(f"{wrong[0]}: write it as name=value.")
+        if invalid_lines := [line for line in lines if "=" not in line]:
+            raise forms.ValidationError(
+                f"Invalid line: {invalid_lines[0]}. Use the format name=value."
+            )
         return {
             name.strip(): value.strip()
             for name, _, value in (line.partition("=") for line in lines)
         }
 
     def clean_keys(self) -> Any:
-        """Return the keys as JSON."""
+        """Parse the JWKS."""
         try:
             return json.loads(self.cleaned_data["keys"] or "null")
         except ValueError:
-            raise forms.ValidationError('This is no JSON. A JWKS begins with {"keys": [.') from None
+            raise forms.ValidationError(
+                'Enter valid JSON. A JWKS starts with {"keys": [.'
+            ) from None
 
     def trusted(self) -> dict[str, Any]:
-        """Return what the action takes."""
-        typed = self.cleaned_data
-        claims = {name: typed[field] for field, name in self.parts.items()}
+        """Return the keyword arguments for ``create_trust``."""
+        cleaned = self.cleaned_data
+        claims = {name: cleaned[field] for field, name in self.parts.items()}
         return {
-            "issuer": typed["issuer"],
+            "issuer": cleaned["issuer"],
             "kind": self.kind.kind,
-            "claims": claims | typed.get("claims", {}),
-            "keys": typed["keys"],
+            "claims": claims | cleaned.get("claims", {}),
+            "keys": cleaned["keys"],
         }

@@ -1,6 +1,6 @@
-"""The public keys of issuers: fetched by the guarded client, kept for a while, or typed in.
+"""Fetch, cache and validate the public keys of OIDC issuers.
 
-OpenID Connect Discovery 1.0, section 4: the issuer's address and ``/.well-known/openid-configuration``.
+Follows OpenID Connect Discovery 1.0, section 4 (``/.well-known/openid-configuration``).
 """
 
 import math
@@ -23,9 +23,9 @@ log = structlog.get_logger(__name__)
 
 FRESH_SECONDS: Final = 600.0
 ASKED_AGAIN_AFTER: Final = 60.0
-"""Seconds: a token may name any key, and each unknown one must not be a call."""
+"""Limits refetching, so that tokens with unknown key IDs cannot each trigger a request."""
 STALE_SECONDS: Final = 24 * 3600.0
-"""How long keys go on counting while their issuer does not answer."""
+"""How long cached keys remain valid while the issuer is unavailable."""
 MOST_KEYS: Final = 50
 
 Keys = Mapping[str, jwt.PyJWK]
@@ -33,7 +33,7 @@ Keys = Mapping[str, jwt.PyJWK]
 
 @dataclass
 class Kept:
-    """Keys of an issuer, when it told them, and when it was asked last."""
+    """An issuer's keys, with the times of the last successful fetch and the last attempt."""
 
     keys: Keys = field(default_factory=dict)
     told_at: float = -math.inf
@@ -44,105 +44,105 @@ class Kept:
 _kept: defaultdict[str, Kept] = defaultdict(Kept)
 
 
-def keys_of(issuer: str, wanted: str) -> Keys:
-    """Return the issuer's keys. It is asked again when they are old or do not hold the wanted one.
+def keys_of(issuer: str, key_id: str) -> Keys:
+    """Return the issuer's keys, refetching them if they are stale or lack the key ID.
 
     Raises:
-        Unavailable: it does not tell its keys, and none are kept that are young enough.
+        Unavailable: the fetch failed and the cached keys are too old.
     """
-    kept = _kept[issuer]
-    with kept.lock:  # one dead issuer delays nobody but its own jobs
+    cached = _kept[issuer]
+    with cached.lock:  # per issuer, so that an outage delays only that issuer's jobs
         now = time.monotonic()
-        is_good = wanted in kept.keys and now - kept.told_at < FRESH_SECONDS
-        if not is_good and now - kept.asked_at >= ASKED_AGAIN_AFTER:
-            _ask(issuer, kept, now)
-        if now - kept.told_at > STALE_SECONDS:
-            raise Unavailable(f"{issuer} does not tell its keys at present. Try again in a minute.")
-        return kept.keys
+        is_fresh = key_id in cached.keys and now - cached.told_at < FRESH_SECONDS
+        if not is_fresh and now - cached.asked_at >= ASKED_AGAIN_AFTER:
+            _ask(issuer, cached, now)
+        if now - cached.told_at > STALE_SECONDS:
+            raise Unavailable(f"Cannot fetch the signing keys of {issuer}. Try again in a minute.")
+        return cached.keys
 
 
-def _ask(issuer: str, kept: Kept, now: float) -> None:
-    kept.asked_at = now
-    with suppress(Unavailable):  # which is in the log; what was told before goes on counting
-        kept.keys = fetched(issuer)
-        kept.told_at = now
+def _ask(issuer: str, cached: Kept, now: float) -> None:
+    cached.asked_at = now
+    with suppress(Unavailable):  # already logged; the cached keys stay valid
+        cached.keys = fetched(issuer)
+        cached.told_at = now
 
 
 def keep_keys_of(issuer: str) -> None:
-    """Ask the issuer now, since somebody waits to hear whether it answers.
+    """Fetch and cache the issuer's keys now, ignoring the refetch limit.
 
     Raises:
-        Unavailable: it does not, and why.
+        Unavailable: the keys cannot be fetched.
     """
     keys = fetched(issuer)
-    kept = _kept[issuer]
-    with kept.lock:
-        kept.keys = keys
-        kept.told_at = kept.asked_at = time.monotonic()
+    cached = _kept[issuer]
+    with cached.lock:
+        cached.keys = keys
+        cached.told_at = cached.asked_at = time.monotonic()
 
 
 def fetched(issuer: str) -> Keys:
-    """Ask the issuer for its keys.
+    """Fetch the issuer's keys through OIDC discovery.
 
     Raises:
-        Unavailable: why it does not tell them, in words.
+        Unavailable: the keys cannot be fetched.
     """
     discovery = _document(f"{issuer.rstrip('/')}/.well-known/openid-configuration")
     if discovery.get("issuer") != issuer:
         raise Unavailable(
-            f"What answers at {issuer} calls itself {discovery.get('issuer')!r:.200}."
+            f"The discovery document at {issuer} names a different issuer: {discovery.get('issuer')!r:.200}."
         )
-    found = read_keys(_document(str(discovery.get("jwks_uri"))))
-    if not found:
-        raise Unavailable(f"{issuer} shows no key that can be used.")
-    return found
+    keys = read_keys(_document(str(discovery.get("jwks_uri"))))
+    if not keys:
+        raise Unavailable(f"{issuer} publishes no usable signing key.")
+    return keys
 
 
 def _document(url: str) -> dict[str, Any]:
     try:
-        answer = outgoing.send("GET", url, b"", {"Accept": "application/json"})
+        response = outgoing.send("GET", url, b"", {"Accept": "application/json"})
     except outgoing.OutgoingError as error:
         log.warning("ci_identity.keys_not_fetched", url=url, why=error.sentence)
-        raise Unavailable(f"The issuer's keys cannot be read: {error.sentence}") from error
-    if answer.status != 200:  # noqa: PLR2004 -- of HTTP
-        raise Unavailable(f"The issuer's keys cannot be read: {url} answered {answer.status}.")
+        raise Unavailable(f"Cannot fetch the issuer's keys: {error.sentence}") from error
+    if response.status != 200:  # noqa: PLR2004 -- of HTTP
+        raise Unavailable(f"Cannot fetch the issuer's keys: {url} returned HTTP {response.status}.")
     try:
-        document = orjson.loads(answer.content)
+        document = orjson.loads(response.content)
     except orjson.JSONDecodeError as error:
-        raise Unavailable(f"The issuer's keys cannot be read: {url} is no JSON.") from error
+        raise Unavailable(f"Cannot fetch the issuer's keys: {url} did not return JSON.") from error
     return document if isinstance(document, dict) else {}
 
 
 def read_keys(document: Mapping[str, Any]) -> Keys:
-    """Return the usable keys of a JWKS by their ids; those of another use or kind are left out."""
+    """Return the asymmetric signing keys of a JWKS by key ID, skipping all others."""
     keys: dict[str, jwt.PyJWK] = {}
-    listed = document.get("keys")
-    for each in listed[:MOST_KEYS] if isinstance(listed, list) else ():
+    entries = document.get("keys")
+    for entry in entries[:MOST_KEYS] if isinstance(entries, list) else ():
         if (
-            not isinstance(each, dict)
-            or each.get("use", "sig") != "sig"
-            or each.get("kty") == "oct"
+            not isinstance(entry, dict)
+            or entry.get("use", "sig") != "sig"
+            or entry.get("kty") == "oct"
         ):
             continue
         try:
-            keys[str(each.get("kid", ""))] = jwt.PyJWK(each)
+            keys[str(entry.get("kid", ""))] = jwt.PyJWK(entry)
         except (jwt.PyJWTError, ValueError, TypeError):
             continue
     return keys
 
 
-def checked_keys(typed: Any) -> dict[str, Any] | None:
-    """Return a JWKS that somebody typed in, public keys only; None when nothing was.
+def checked_keys(jwks: Any) -> dict[str, Any] | None:
+    """Validate a user-supplied JWKS. Return None if it is empty.
 
     Raises:
-        InvalidInput: it holds no key, or a private one.
+        InvalidInput: it has no usable key, or contains a private key.
     """
-    if not typed:
+    if not jwks:
         return None
-    if not isinstance(typed, dict) or not read_keys(typed):
+    if not isinstance(jwks, dict) or not read_keys(jwks):
         raise InvalidInput.of(
-            "keys", 'This holds no key that can be used. Paste the issuer\'s JWKS: {"keys": [{…}]}.'
+            "keys", 'No usable key found. Paste the issuer\'s JWKS: {"keys": [{…}]}.'
         )
-    if any("d" in each for each in typed["keys"] if isinstance(each, dict)):
-        raise InvalidInput.of("keys", "This holds a private key. Only the public ones belong here.")
-    return {"keys": typed["keys"][:MOST_KEYS]}
+    if any("d" in entry for entry in jwks["keys"] if isinstance(entry, dict)):
+        raise InvalidInput.of("keys", "The JWKS contains a private key. Enter public keys only.")
+    return {"keys": jwks["keys"][:MOST_KEYS]}

@@ -1,4 +1,4 @@
-"""Which jobs of which CI may act as which machine, and the identity tokens that were used."""
+"""OIDC trusts and used identity tokens."""
 
 from typing import Any
 
@@ -11,29 +11,27 @@ from catalog.models import ServiceAccount, TokenScope
 
 
 class TrustQuerySet(models.QuerySet["Trust"]):
-    """Reads of trusts."""
+    """Queries for OIDC trusts."""
 
     def standing(self) -> "TrustQuerySet":
-        """Return those that nobody has ended, of machines that are active."""
+        """Return the unrevoked trusts of active service accounts."""
         return self.filter(ended_at=None, account__user__is_active=True)
 
 
 class Trust(models.Model):
-    """Jobs whose claims are these may act as this machine."""
+    """Allows CI jobs with matching claims to authenticate as a service account."""
 
     account = models.ForeignKey(ServiceAccount, models.PROTECT, related_name="trusts")
     kind = models.CharField(max_length=20)
-    """Which file of ``issuers/`` knows the claims."""
+    """The issuer type, which is a module in ``issuers/``."""
     issuer = models.CharField(max_length=500)
     identity = models.CharField(max_length=1000)
-    """The claims that never change hands, as ``Issuer.identity_in`` writes them; asked for at each
-    sign-in.
-    """
+    """The immutable claims, as joined by ``Issuer.get_identity``. Looked up at each sign-in."""
     claims = models.JSONField()
-    """Name → value, all of them; equality, but for ``refs/tags/*``."""
+    """All required claims. Values must match exactly, except for ``refs/tags/*``."""
     scopes = ArrayField(models.CharField(max_length=20, choices=TokenScope))
     keys = models.JSONField(null=True, blank=True)
-    """The issuer's public keys (a JWKS), where nobody can fetch them; they count for this trust alone."""
+    """The JWKS of an unreachable issuer. These keys apply to this trust only."""
     created_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     created_at = models.DateTimeField(auto_now_add=True)
     last_used_at = models.DateTimeField(null=True, blank=True)
@@ -57,7 +55,7 @@ class Trust(models.Model):
             models.Index(
                 fields=["issuer", "identity"],
                 condition=Q(ended_at=None),
-                name="trusts_of_an_identity",  # every sign-in
+                name="trusts_of_an_identity",  # used by every sign-in
             ),
         ]
 
@@ -66,29 +64,29 @@ class Trust(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """Events about a trust belong to its machine."""
+        """The audit stream of the service account."""
         return self.account.user.audit_stream
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
+        """The reference to this trust in audit events."""
         return {"type": "ci-trust", "id": self.pk, "label": str(self)[:200]}
 
     @property
     def audit_project(self) -> str:
-        """The project of its machine."""
+        """The slug of the service account's project."""
         return self.account.project.slug
 
 
 class UsedToken(models.Model):
-    """An identity token that was exchanged; it works once."""
+    """An identity token that was exchanged, stored to prevent replay."""
 
     digest = models.CharField(max_length=64, unique=True)
-    """SHA-256 of its issuer and its own id, or of the whole token where it has none."""
+    """SHA-256 of the issuer and ``jti``, or of the token if it has no ``jti``."""
     key_digest = models.CharField(max_length=64)
-    """SHA-256 of the key that came with it: who has that key asks again, others were not there."""
+    """SHA-256 of the idempotency key. Only a caller with that key can reuse the token."""
     until = models.DateTimeField(db_index=True)
-    """When the token runs out by itself, and the row is no longer needed."""
+    """When the token expires and the row can be deleted."""
 
     def __str__(self) -> str:
         return self.digest[:12]

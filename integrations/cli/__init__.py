@@ -1,1 +1,1 @@
-"""The command line client: one file, served by the portal and installed with the package."""
+"""The command-line client: a single file that Gatehouse serves and the package installs."""

@@ -1,20 +1,20 @@
 #!/usr/bin/env python3
 # Generated from integrations/cli/src/ by `python -m devkit.build_programs`. Do not edit.
-"""Take a build to an environment, from a pipeline: the command line client of Gatehouse.
+"""The Gatehouse CLI: register builds and request deployments from a CI pipeline.
 
-    gatehouse register IMAGE@sha256:… --report 'reports/*.xml'   tell what was built, and how it was tested
-    gatehouse release                                            seal what was registered as one release
-    gatehouse request production --wait                          ask for the environment, wait for the verdict
+    gatehouse register IMAGE@sha256:… --report 'reports/*.xml'   register an artifact and its reports
+    gatehouse release                                            create a release from the artifacts
+    gatehouse request production --wait                          submit a change request and wait
 
-    gatehouse ship production --artifact IMAGE@sha256:… --report report.xml --wait       all of it in one call
+    gatehouse ship production --artifact IMAGE@sha256:… --report report.xml --wait       all three steps
 
-Set GATEHOUSE_URL and GATEHOUSE_PROJECT. The token is GATEHOUSE_TOKEN, or none at all where the CI gives its
-jobs an identity that the portal trusts. Version, commit, authors and the build's address come from Git and
-the CI's own variables. Everything may be run twice.
+Set GATEHOUSE_URL and GATEHOUSE_PROJECT. Authenticate with GATEHOUSE_TOKEN, or with the CI
+system's OIDC token if Gatehouse trusts it. The version, commit, authors and build URL are read
+from Git and the CI environment. All commands are safe to repeat.
 
-Exit status: 0 yes · 1 no · 2 wrong use · 3 could not tell · 4 not allowed · 8 still pending.
+Exit status: 0 success · 1 failure · 2 usage error · 3 unknown · 4 not permitted · 8 pending.
 
-Needs Python 3.9 or newer and nothing else. One file on purpose: the portal serves it at /cli/gatehouse.
+Requires only Python 3.9 or newer. Gatehouse serves this file at /cli/gatehouse.
 """
 
 from __future__ import annotations
@@ -38,14 +38,12 @@ YES, NO, WRONG_USE, NOT_TOLD, NOT_ALLOWED, PENDING = 0, 1, 2, 3, 4, 8
 
 
 class Stop(Exception):
-    """Ends the command with an exit status and the sentence that explains it."""
+    """Ends the command with an exit code and an error message."""
 
-    def __init__(
-        self, status: int, sentence: str, problem: Mapping[str, Any] | None = None
-    ) -> None:
-        super().__init__(sentence)
+    def __init__(self, status: int, message: str, problem: Mapping[str, Any] | None = None) -> None:
+        super().__init__(message)
         self.status = status
-        self.sentence = sentence
+        self.sentence = message
         self.problem = dict(problem or {})
 
 
@@ -61,32 +59,32 @@ def read_text(path: str) -> str:
         with open(path, encoding="utf-8") as file:
             return file.read()
     except (OSError, ValueError) as error:
-        raise Stop(WRONG_USE, f"{path} cannot be read: {error}.") from error
+        raise Stop(WRONG_USE, f"Cannot read {path}: {error}.") from error
 
 
-def read_bytes(path: str, most: int = -1) -> bytes:
+def read_bytes(path: str, max_bytes: int = -1) -> bytes:
     """Return a file's bytes."""
     try:
         with open(path, "rb") as file:
-            return file.read(most)
+            return file.read(max_bytes)
     except OSError as error:
-        raise Stop(WRONG_USE, f"{path} cannot be read: {error}.") from error
+        raise Stop(WRONG_USE, f"Cannot read {path}: {error}.") from error
 
 
 def files_named(patterns: Sequence[str]) -> list[str]:
-    """Return the files; a pattern that the shell left alone is spelled out here."""
+    """Return the files that match the patterns, expanding globs that the shell did not."""
     from glob import glob
 
-    found: list[str] = []
+    paths: list[str] = []
     for pattern in patterns:
-        named = [pattern] if os.path.isfile(pattern) else sorted(glob(pattern, recursive=True))
-        named = [path for path in named if os.path.isfile(path)]
-        if not named:
+        matches = [pattern] if os.path.isfile(pattern) else sorted(glob(pattern, recursive=True))
+        matches = [path for path in matches if os.path.isfile(path)]
+        if not matches:
             raise Stop(
-                WRONG_USE, f"There is no file {pattern}. A report that is not there proves nothing."
+                WRONG_USE, f"No file matches {pattern}. Check that the report was generated."
             )
-        found += [path for path in named if path not in found]
-    return found
+        paths += [path for path in matches if path not in paths]
+    return paths
 
 
 # ── process.py ────────────────────────────────────────────────────────────────────────────────────
@@ -94,7 +92,7 @@ def files_named(patterns: Sequence[str]) -> list[str]:
 
 
 def run(*command: str) -> Any:
-    """Run a program and return how it went, None when there is none of that name."""
+    """Run a program and return the completed process, or None if it cannot be started."""
     import subprocess
 
     try:
@@ -110,7 +108,7 @@ def run(*command: str) -> Any:
 
 
 class Answer:
-    """What came back."""
+    """An HTTP response."""
 
     def __init__(self, status: int, headers: Mapping[str, str], content: bytes) -> None:
         self.status = status
@@ -118,7 +116,7 @@ class Answer:
         self.content = content
 
     def document(self) -> Any:
-        """Return the JSON in it, None when it holds none."""
+        """Return the parsed JSON body, or None if it is not JSON."""
         try:
             return json.loads(self.content)
         except ValueError:
@@ -134,63 +132,69 @@ def fetch(
     ca_file: str = "",
     seconds: float = 60,
 ) -> Answer:
-    """Make one call. Redirects are not followed: they would carry the token to wherever they lead."""
-    # Neither urllib.request nor requests: both take longer to load than the whole command may.
+    """Send one request. Redirects are not followed, because they could leak the token."""
+    # urllib.request and requests take longer to import than the whole command should run.
     from http.client import HTTPConnection, HTTPSConnection
     from urllib.parse import urlsplit
 
     parts = urlsplit(url)
-    place = parts.path or "/"
-    target = f"{place}?{parts.query}" if parts.query else place
-    sent = {"User-Agent": "gatehouse-cli", "Accept": "application/json", **(headers or {})}
+    path = parts.path or "/"
+    target = f"{path}?{parts.query}" if parts.query else path
+    request_headers = {
+        "User-Agent": "gatehouse-cli",
+        "Accept": "application/json",
+        **(headers or {}),
+    }
     host, port, proxy = parts.hostname or "", parts.port, proxy_for(url)
     connection: HTTPConnection
     if parts.scheme == "https":
         import ssl
 
-        believed = ssl.create_default_context(cafile=ca_file or None)
-        at = (proxy.hostname, proxy.port or 8080) if proxy else (host, port)
-        connection = HTTPSConnection(at[0] or "", at[1], timeout=seconds, context=believed)
+        ssl_context = ssl.create_default_context(cafile=ca_file or None)
+        address = (proxy.hostname, proxy.port or 8080) if proxy else (host, port)
+        connection = HTTPSConnection(
+            address[0] or "", address[1], timeout=seconds, context=ssl_context
+        )
         if proxy:
             connection.set_tunnel(host, port or 443, headers=proxy_sign_in(proxy))
     elif proxy:
         connection = HTTPConnection(proxy.hostname or "", proxy.port or 8080, timeout=seconds)
         target = f"http://{parts.netloc}{target}"
-        sent.update(proxy_sign_in(proxy))
+        request_headers.update(proxy_sign_in(proxy))
     else:
         connection = HTTPConnection(host, port, timeout=seconds)
     try:
-        connection.request(method, target, body=body, headers=sent)
+        connection.request(method, target, body=body, headers=request_headers)
         response = connection.getresponse()
-        said = {name.lower(): value for name, value in response.headers.items()}
-        return Answer(response.status, said, response.read())
+        response_headers = {name.lower(): value for name, value in response.headers.items()}
+        return Answer(response.status, response_headers, response.read())
     finally:
         connection.close()
 
 
 def proxy_for(url: str) -> Any:
-    """Return the parts of the proxy's address that the environment names for this one, else None."""
+    """Return the parsed proxy URL that the environment configures for ``url``, or None."""
     if not any(name.lower().endswith("_proxy") for name in os.environ):
         return None
     from urllib.parse import urlsplit
     from urllib.request import getproxies, proxy_bypass
 
     parts = urlsplit(url)
-    named = getproxies().get(parts.scheme)
-    if not named or proxy_bypass(parts.netloc):
+    proxy_url = getproxies().get(parts.scheme)
+    if not proxy_url or proxy_bypass(parts.netloc):
         return None
-    return urlsplit(named if "://" in named else f"http://{named}")
+    return urlsplit(proxy_url if "://" in proxy_url else f"http://{proxy_url}")
 
 
 def proxy_sign_in(proxy: Any) -> dict[str, str]:
-    """Return the header for a proxy that wants a name and a password."""
+    """Return the Proxy-Authorization header if the proxy URL has credentials."""
     if not proxy.username:
         return {}
     from base64 import b64encode
     from urllib.parse import unquote
 
-    pair = f"{unquote(proxy.username)}:{unquote(proxy.password or '')}"
-    return {"Proxy-Authorization": f"Basic {b64encode(pair.encode()).decode()}"}
+    credentials = f"{unquote(proxy.username)}:{unquote(proxy.password or '')}"
+    return {"Proxy-Authorization": f"Basic {b64encode(credentials.encode()).decode()}"}
 
 
 # ── oidc.py ───────────────────────────────────────────────────────────────────────────────────────
@@ -200,48 +204,50 @@ IDENTIFYING = (
     "repository_id", "repository_owner_id", "project_id", "namespace_id", "oidc.circleci.com/org-id",
     "oidc.circleci.com/project-id", "oidc.circleci.com/vcs-origin", "organization_id", "pipeline_id", "sub",
 )  # fmt: skip
-"""Claims by which portals trust jobs, of every CI."""
+"""The claims that identify a job, across all supported CI systems."""
 
 
 def spoken_of(identity: str) -> str:
-    """Return by which claims a portal can trust this job; the token itself is shown to nobody."""
+    """Describe the claims needed to trust this job, without revealing the token."""
     from base64 import urlsafe_b64decode
 
     try:
         claims = json.loads(urlsafe_b64decode(identity.split(".")[1] + "=="))
     except (ValueError, IndexError):
-        return "not known by a token that can be read"
+        return "unknown (the token cannot be decoded)"
     identifying = [f"{name} {claims[name]}" for name in IDENTIFYING if claims.get(name)]
     return ", ".join([f"issuer {claims.get('iss')}", *identifying])
 
 
 class Identity:
-    """How a CI vouches for a job."""
+    """A CI system's way of providing identity tokens."""
 
-    def __init__(self, of_job: str, token: Callable[[str], str]) -> None:
-        self.of_job = of_job
-        """What is another in every job; only its hash is written anywhere."""
+    def __init__(self, job_key: str, token: Callable[[str], str]) -> None:
+        self.of_job = job_key
+        """A value that is unique to the job. Only its hash is written to disk."""
         self.token = token
 
 
 def identity_source() -> Identity | None:
-    """Return how this CI gives identity tokens, None where it gives none to this job."""
+    """Return the job's identity token provider, or None if OIDC is unavailable."""
     env = os.environ
-    if given_one := env.get("GATEHOUSE_ID_TOKEN"):  # GitLab's id_tokens, Jenkins' withCredentials
-        return Identity(given_one, lambda _: given_one)
+    if id_token := env.get("GATEHOUSE_ID_TOKEN"):  # GitLab's id_tokens, Jenkins' withCredentials
+        return Identity(id_token, lambda _: id_token)
     if path := env.get("GATEHOUSE_ID_TOKEN_FILE"):  # Kubernetes renews the file
         return Identity(path, lambda _: read_text(path).strip())
-    asked = {
+    fetchers = {
         "ACTIONS_ID_TOKEN_REQUEST_TOKEN": of_github,
         "CIRCLE_WORKFLOW_JOB_ID": of_circleci,
         "BUILDKITE_JOB_ID": of_buildkite,
         "SYSTEM_ACCESSTOKEN": of_azure,
     }
-    return next((Identity(env[name], ask) for name, ask in asked.items() if env.get(name)), None)
+    return next(
+        (Identity(env[name], fetcher) for name, fetcher in fetchers.items() if env.get(name)), None
+    )
 
 
 def of_github(audience: str) -> str:
-    """Ask GitHub's runner; docs.github.com: "OpenID Connect reference", the two request variables."""
+    """Request a token from the GitHub runner (docs.github.com, "OpenID Connect reference")."""
     from urllib.parse import quote
 
     url = f"{os.environ['ACTIONS_ID_TOKEN_REQUEST_URL']}&audience={quote(audience, safe='')}"
@@ -249,7 +255,7 @@ def of_github(audience: str) -> str:
 
 
 def of_azure(_audience: str) -> str:
-    """Ask Azure Pipelines, as azure-identity's AzurePipelinesCredential does; the audience is fixed there."""
+    """Request a token as azure-identity's AzurePipelinesCredential does. The audience is fixed."""
     from urllib.parse import quote
 
     url = f"{os.environ['SYSTEM_OIDCREQUESTURI']}?api-version=7.1"
@@ -258,40 +264,47 @@ def of_azure(_audience: str) -> str:
     return asked_for(url, "POST", os.environ["SYSTEM_ACCESSTOKEN"], "oidcToken")
 
 
-def asked_for(url: str, method: str, bearer: str, member: str) -> str:
-    """Return the identity token that the CI's own server gives."""
+def asked_for(url: str, method: str, bearer: str, field: str) -> str:
+    """Request an identity token from the CI system's token endpoint, with retries."""
     headers = {"Authorization": f"Bearer {bearer}", "X-TFS-FedAuthRedirect": "Suppress"}
     body = b"" if method == "POST" else None
-    for pause in (1, 3, 0):
+    for delay in (1, 3, 0):
         try:
-            answer = fetch(method, url, headers=headers, body=body)
-            if answer.status < 300:
-                return str(answer.document()[member])
-            why = f"it answered {answer.status}"
+            response = fetch(method, url, headers=headers, body=body)
+            if response.status < 300:
+                return str(response.document()[field])
+            reason = f"HTTP {response.status}"
         except (OSError, KeyError, TypeError) as error:
-            why = str(error)
-        time.sleep(pause)
-    raise Stop(NOT_TOLD, f"The CI gave no identity token: {why}.")
+            reason = str(error)
+        time.sleep(delay)
+    raise Stop(NOT_TOLD, f"Cannot get an identity token from the CI system: {reason}.")
 
 
 def of_circleci(audience: str) -> str:
-    """Ask CircleCI's agent; only the audience of a token can be chosen."""
+    """Request a token from the CircleCI agent. Only the audience can be customized."""
     return said_by("circleci", "run", "oidc", "get", "--claims", json.dumps({"aud": audience}))
 
 
 def of_buildkite(audience: str) -> str:
-    """Ask Buildkite's agent; the ids are only in the token when they are asked for."""
-    wanted = ("--audience", audience, "--lifetime", "300", "--claim", "organization_id,pipeline_id")
-    return said_by("buildkite-agent", "oidc", "request-token", *wanted)
+    """Request a token from the Buildkite agent, which includes the IDs only on request."""
+    options = (
+        "--audience",
+        audience,
+        "--lifetime",
+        "300",
+        "--claim",
+        "organization_id,pipeline_id",
+    )
+    return said_by("buildkite-agent", "oidc", "request-token", *options)
 
 
 def said_by(*command: str) -> str:
-    """Return what a program of the CI prints."""
-    done = run(*command)
-    if done is None or done.returncode or not done.stdout.strip():
-        why = done.stderr.strip() if done else "it is not installed"
-        raise Stop(NOT_TOLD, f"{command[0]} gave no identity token: {why}.")
-    return str(done.stdout).strip()
+    """Run a CI agent command and return the token that it prints."""
+    process = run(*command)
+    if process is None or process.returncode or not process.stdout.strip():
+        reason = process.stderr.strip() if process else "it is not installed"
+        raise Stop(NOT_TOLD, f"Cannot get an identity token from {command[0]}: {reason}.")
+    return str(process.stdout).strip()
 
 
 # ── output.py ─────────────────────────────────────────────────────────────────────────────────────
@@ -299,18 +312,18 @@ def said_by(*command: str) -> str:
 
 
 def plain(text: object) -> str:
-    """Return a text in one line that no CI takes for a command to itself.
+    """Return the text as one line that no CI system interprets as a command.
 
-    GitHub and Azure obey lines of a job's log such as ``::add-path::…`` and ``##vso[…]``; reasons and
-    comments are written by people.
+    GitHub and Azure execute log lines such as ``::add-path::…`` and ``##vso[…]``, and reasons and
+    comments are user input.
     """
-    line = " ".join("".join(c if c.isprintable() else " " for c in str(text)).split())
+    line = " ".join("".join(char if char.isprintable() else " " for char in str(text)).split())
     line = re.sub(r"##(?=\[|vso\[)", "# #", line)
     return f": {line[1:]}" if line.startswith("::") else line
 
 
 class Voice:
-    """What the command says: lines for people, or one JSON object on standard output."""
+    """Writes progress messages, and in JSON mode one result object to standard output."""
 
     def __init__(self, *, as_json: bool, quiet: bool) -> None:
         self.as_json = as_json
@@ -318,21 +331,21 @@ class Voice:
         self.result: dict[str, Any] = {}
 
     def say(self, text: object) -> None:
-        """Tell how it goes."""
+        """Print a progress message."""
         if not self.quiet:
             print(plain(text), file=sys.stderr if self.as_json else sys.stdout, flush=True)
 
     def item(self, text: object) -> None:
-        """Tell one of several things."""
+        """Print a list item."""
         if not self.quiet:
             print(f"  - {plain(text)}", file=sys.stderr if self.as_json else sys.stdout, flush=True)
 
     def warn(self, text: object) -> None:
-        """Tell what is no reason to stop, also when quiet."""
+        """Print a warning to standard error, even in quiet mode."""
         print(f"gatehouse: {plain(text)}", file=sys.stderr, flush=True)
 
     def end(self, status: int) -> int:
-        """Write the result, where one was asked for."""
+        """Print the JSON result if requested, and return the exit code."""
         if self.as_json:
             print(
                 json.dumps({**self.result, "exit_status": status}, ensure_ascii=False), flush=True
@@ -344,55 +357,57 @@ class Voice:
 # A private on-disk cache that shares an API token between the commands of one job.
 
 
-def place_for(what: str) -> str:
-    """Return where something waits for the job's next command; only this account may read there."""
+def place_for(key: str) -> str:
+    """Return the cache file for a key, in a directory that only the current user can read."""
     from hashlib import sha256
     from tempfile import gettempdir
 
     account = os.getuid() if hasattr(os, "getuid") else "me"
     folder = os.path.join(os.environ.get("RUNNER_TEMP") or gettempdir(), f"gatehouse-{account}")
-    return os.path.join(folder, sha256(what.encode()).hexdigest())
+    return os.path.join(folder, sha256(key.encode()).hexdigest())
 
 
 def is_private(folder: str) -> bool:
-    """Return whether the folder is there, and nobody else can have put it there or look into it."""
+    """Create the directory if needed, and return whether only the current user can access it."""
     os.makedirs(folder, mode=0o700, exist_ok=True)
-    found = os.lstat(folder)
+    stat = os.lstat(folder)
     return not hasattr(os, "getuid") or (
-        found.st_uid == os.getuid() and found.st_mode & 0o170077 == 0o040000
+        stat.st_uid == os.getuid() and stat.st_mode & 0o170077 == 0o040000
     )
 
 
-def read_kept(place: str) -> dict[str, Any]:
-    """Return the token that an earlier command of this job got."""
+def read_kept(path: str) -> dict[str, Any]:
+    """Return the token that an earlier command of this job cached."""
     try:
-        kept = json.loads(read_text(place)) if is_private(os.path.dirname(place)) else {}
+        cached = json.loads(read_text(path)) if is_private(os.path.dirname(path)) else {}
     except (OSError, ValueError, Stop):
         return {}
-    return kept if isinstance(kept, dict) else {}
+    return cached if isinstance(cached, dict) else {}
 
 
-def keep(place: str, text: str, *, first: bool = False) -> str:
-    """Keep a text for the job's next command, and return what is there then.
+def keep(path: str, text: str, *, first: bool = False) -> str:
+    """Cache the text for the job's later commands, and return the cached value.
 
     Args:
-        first: what another command wrote before goes on standing.
+        first: keep the value that another command has already written.
     """
-    new = f"{place}.{os.getpid()}"
+    temp_path = f"{path}.{os.getpid()}"
     try:
-        if not is_private(os.path.dirname(place)):
+        if not is_private(os.path.dirname(path)):
             return text
-        with os.fdopen(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w") as file:
+        with os.fdopen(
+            os.open(temp_path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w"
+        ) as file:
             file.write(text)
         if not first:
-            os.replace(new, place)
+            os.replace(temp_path, path)
             return text
         try:
-            os.link(new, place)
+            os.link(temp_path, path)
         except FileExistsError:
-            text = read_text(place)
-        os.unlink(new)
-    except OSError:  # without it, some jobs can sign in only once
+            text = read_text(path)
+        os.unlink(temp_path)
+    except OSError:  # best effort; without the cache, some jobs can sign in only once
         pass
     return text
 
@@ -403,32 +418,32 @@ def keep(place: str, text: str, *, first: bool = False) -> str:
 TRIES = 6
 LONGEST_PAUSE = 30.0
 RENEW_BEFORE = 180
-"""Seconds before the end of a token that the CI's identity was exchanged for."""
+"""Renew an exchanged API token this many seconds before it expires."""
 
 
 class Portal:
-    """The portal's REST API, with retries."""
+    """A client for the Gatehouse REST API, with retries."""
 
-    def __init__(self, settings: argparse.Namespace, voice: Voice) -> None:
-        self.url = checked_url(settings.url)
-        self.ca_file: str = settings.ca_file
-        self.voice = voice
-        self.sign_in = SignIn(settings, self)
-        self._project: str = settings.project
+    def __init__(self, args: argparse.Namespace, console: Voice) -> None:
+        self.url = checked_url(args.url)
+        self.ca_file: str = args.ca_file
+        self.voice = console
+        self.sign_in = SignIn(args, self)
+        self._project: str = args.project
 
     @property
     def project(self) -> str:
-        """The beginning of the project's own addresses."""
+        """The path prefix of the project's endpoints."""
         if not re.fullmatch(r"[\w-]+", self._project):
-            raise Stop(WRONG_USE, "Name the project: --project or GATEHOUSE_PROJECT.")
+            raise Stop(WRONG_USE, "No project specified. Use --project or set GATEHOUSE_PROJECT.")
         return f"projects/{self._project}/"
 
     def get(self, path: str, **query: str) -> Any:
-        """Return what is there."""
+        """Send a GET request and return the JSON response."""
         return self.ask("GET", with_query(path, query)).document()
 
     def pages(self, path: str, **query: str) -> Iterator[Any]:
-        """Yield every row of a list."""
+        """Yield every item of a paginated list."""
         url: str | None = with_query(path, query)
         while url:
             page = self.ask("GET", url).document()
@@ -436,7 +451,7 @@ class Portal:
             url = (page.get("next") or "").partition("/api/v1/")[2]
 
     def post(self, path: str, document: Mapping[str, Any], *, key: str = "") -> Any:
-        """Do something, once: every try has the same key."""
+        """Send a POST request. All retries use the same idempotency key."""
         body = json.dumps(document).encode()
         return self.ask("POST", path, body=body, key=key).document()
 
@@ -451,12 +466,12 @@ class Portal:
         known: str = "",
         is_open: bool = False,
     ) -> Answer:
-        """Make a call until it is answered, and refuse what is no good answer.
+        """Send a request with retries, and raise ``CommandError`` unless it succeeds.
 
         Args:
-            key: makes the call one and the same with an earlier one; of its own when empty.
-            known: the ETag of the answer that one has.
-            is_open: for calls without a token.
+            key: the idempotency key; generated if empty.
+            etag: the ETag of the cached response.
+            anonymous: send the request without a token.
         """
         headers = {"Content-Type": content_type} if body is not None else {}
         if method == "POST":
@@ -465,144 +480,155 @@ class Portal:
             headers["If-None-Match"] = known
         if not is_open:
             headers["Authorization"] = f"Bearer {self.sign_in.token()}"
-        answer = self._persist(method, path, body, headers)
-        if answer.status == 304 or (answer.status < 300 and answer.document() is not None):
-            return answer
-        raise refusal(answer, self.url)
+        response = self._persist(method, path, body, headers)
+        if response.status == 304 or (response.status < 300 and response.document() is not None):
+            return response
+        raise refusal(response, self.url)
 
     def _persist(
         self, method: str, path: str, body: bytes | None, headers: Mapping[str, str]
     ) -> Answer:
         from http.client import HTTPException
 
-        why, pause = "", 0.0
-        for tried in range(TRIES):
-            time.sleep(pause)
-            pause = float(min(2**tried, LONGEST_PAUSE))
+        last_error, delay = "", 0.0
+        for attempt in range(TRIES):
+            time.sleep(delay)
+            delay = float(min(2**attempt, LONGEST_PAUSE))
             try:
                 url = f"{self.url}/api/v1/{path}"
-                answer = fetch(method, url, body=body, headers=headers, ca_file=self.ca_file)
+                response = fetch(method, url, body=body, headers=headers, ca_file=self.ca_file)
             except (OSError, HTTPException) as error:
                 if "CERTIFICATE" in str(error):
                     raise Stop(
-                        NOT_TOLD, f"{error}. Name the authority's file: --ca-file."
+                        NOT_TOLD, f"{error}. Use --ca-file to specify the CA certificate."
                     ) from error
-                why = f"{type(error).__name__}: {error}"
+                last_error = f"{type(error).__name__}: {error}"
                 continue
-            if not may_try_again(answer):
-                return answer
-            why = f"it answered {answer.status}"
-            pause = min(max(pause, seconds_in(answer.headers.get("retry-after"))), LONGEST_PAUSE)
-        raise Stop(NOT_TOLD, f"{self.url} gave no answer in {TRIES} tries; last time: {why}.")
+            if not may_try_again(response):
+                return response
+            last_error = f"HTTP {response.status}"
+            delay = min(max(delay, seconds_in(response.headers.get("retry-after"))), LONGEST_PAUSE)
+        raise Stop(
+            NOT_TOLD,
+            f"Request to {self.url} failed after {TRIES} attempts. Last error: {last_error}.",
+        )
 
 
 def checked_url(url: str) -> str:
-    """Return the portal's address as it is put before others."""
+    """Validate the Gatehouse URL and return it without a trailing slash."""
     if not re.match(r"https?://[^/]", url):
         raise Stop(
             WRONG_USE,
-            "Name the portal: --url or GATEHOUSE_URL, such as https://gatehouse.example.com.",
+            "No valid Gatehouse URL specified. Use --url or set GATEHOUSE_URL, such as "
+            "https://gatehouse.example.com.",
         )
     return url.rstrip("/")
 
 
 def with_query(path: str, query: Mapping[str, str]) -> str:
-    """Return the address with its query."""
+    """Append a query string to the path."""
     from urllib.parse import urlencode
 
     return f"{path}?{urlencode(query)}" if query else path
 
 
-def may_try_again(answer: Answer) -> bool:
-    """Return whether the same call may be answered otherwise in a moment."""
-    if answer.status == 409:
-        return (answer.document() or {}).get("code") == "still_in_progress"
-    return answer.status == 429 or answer.status >= 500
+def may_try_again(response: Answer) -> bool:
+    """Return whether a retry may succeed."""
+    if response.status == 409:
+        return (response.document() or {}).get("code") == "still_in_progress"
+    return response.status == 429 or response.status >= 500
 
 
 def seconds_in(header: str | None) -> float:
-    """Return the seconds of a Retry-After that names them."""
+    """Return the seconds in a Retry-After header, or 0."""
     return float(header) if header and header.isdecimal() else 0.0
 
 
-def refusal(answer: Answer, url: str) -> Stop:
-    """Return what an answer means that is no good one."""
-    problem = answer.document()
-    if answer.status < 300:
-        return Stop(NOT_TOLD, f"{url} answers, but not as Gatehouse does. Is the address right?")
-    if answer.status < 400:
-        place = answer.headers.get("location", "elsewhere")
+def refusal(response: Answer, url: str) -> Stop:
+    """Convert an unsuccessful response to a ``CommandError``."""
+    problem = response.document()
+    if response.status < 300:
         return Stop(
-            WRONG_USE, f"{url} leads on to {place}. Set GATEHOUSE_URL to where the portal is."
+            NOT_TOLD, f"The response from {url} is not from the Gatehouse API. Check the URL."
+        )
+    if response.status < 400:
+        location = response.headers.get("location", "elsewhere")
+        return Stop(
+            WRONG_USE, f"{url} redirects to {location}. Set GATEHOUSE_URL to the final URL."
         )
     if not isinstance(problem, dict):
         problem = {}
-    sentence = problem.get("detail") or f"{url} answered {answer.status}."
-    if answer.status == 404:
-        sentence += " If it is there, this account has no role that shows it."
-    meaning = {401: NOT_ALLOWED, 403: NOT_ALLOWED, 404: NOT_ALLOWED, 409: NO}
-    return Stop(meaning.get(answer.status, WRONG_USE), sentence, problem)
+    message = problem.get("detail") or f"{url} returned HTTP {response.status}."
+    if response.status == 404:
+        message += " If it exists, this account does not have permission to view it."
+    exit_codes = {401: NOT_ALLOWED, 403: NOT_ALLOWED, 404: NOT_ALLOWED, 409: NO}
+    return Stop(exit_codes.get(response.status, WRONG_USE), message, problem)
 
 
 class SignIn:
-    """The token: one that was given to the pipeline, or one for the CI's own word about the job."""
+    """Provides the API token: a configured one, or one obtained through OIDC."""
 
-    def __init__(self, settings: argparse.Namespace, portal: Portal) -> None:
-        self.portal = portal
+    def __init__(self, args: argparse.Namespace, client: Portal) -> None:
+        self.portal = client
         self.given = os.environ.get("GATEHOUSE_TOKEN", "").strip()
-        if settings.token_file:
-            self.given = read_text(settings.token_file).strip()
-        self.project: str = settings.project
-        self.uses_identity = not settings.no_oidc
+        if args.token_file:
+            self.given = read_text(args.token_file).strip()
+        self.project: str = args.project
+        self.uses_identity = not args.no_oidc
         self._exchanged: dict[str, Any] = {}
 
     def token(self) -> str:
-        """Return a token that is good for a while."""
+        """Return a valid API token, renewing it if necessary."""
         if self.given:
             return self.given
         source = identity_source() if self.uses_identity else None
         if source is None:
             raise Stop(
                 NOT_ALLOWED,
-                "There is no token. Set GATEHOUSE_TOKEN, or let the CI give this job an identity token "
-                "(GitHub: permissions: id-token: write; GitLab: id_tokens).",
+                "No API token found. Set GATEHOUSE_TOKEN, or enable OIDC for this job (GitHub: "
+                "permissions: id-token: write; GitLab: id_tokens).",
             )
-        place = place_for(f"{self.portal.url} {self.project} {source.of_job}")
+        cache_path = place_for(f"{self.portal.url} {self.project} {source.of_job}")
         if self._exchanged.get("renew_at", 0) <= time.time():
-            self._exchanged = read_kept(place)
+            self._exchanged = read_kept(cache_path)
         if self._exchanged.get("renew_at", 0) <= time.time():
-            self._exchanged = self._exchange(source, place)
-            keep(place, json.dumps(self._exchanged))
+            self._exchanged = self._exchange(source, cache_path)
+            keep(cache_path, json.dumps(self._exchanged))
         return str(self._exchanged["token"])
 
-    def _exchange(self, source: Identity, place: str) -> dict[str, Any]:
+    def _exchange(self, source: Identity, cache_path: str) -> dict[str, Any]:
         audience = self.portal.ask("GET", "ci/audience/", is_open=True).document()["audience"]
         identity = source.token(audience)
         body = {"token": identity, **({"project": self.project} if self.project else {})}
-        # Some CIs give one identity for a whole job: all its commands show the same word with it.
-        word = keep(f"{place}.word", os.urandom(16).hex(), first=True)
+        # Some CI systems issue one identity token per job, so all commands share an idempotency
+        # key.
+        idempotency_key = keep(f"{cache_path}.word", os.urandom(16).hex(), first=True)
         try:
-            answer = self.portal.ask(
-                "POST", "ci/tokens/", body=json.dumps(body).encode(), key=word, is_open=True
+            response = self.portal.ask(
+                "POST",
+                "ci/tokens/",
+                body=json.dumps(body).encode(),
+                key=idempotency_key,
+                is_open=True,
             )
-        except Stop as stop:
-            if stop.problem.get("code", "").startswith("identity_"):
-                self.portal.voice.warn(f"This job is {spoken_of(identity)}.")
+        except Stop as error:
+            if error.problem.get("code", "").startswith("identity_"):
+                self.portal.voice.warn(f"This job's identity: {spoken_of(identity)}.")
             raise
-        given = answer.document()
-        lasts = seconds_until(given["expires_at"], answer.headers.get("date"))
-        self.portal.voice.say(f"Signed in as {given['service_account']} by the word of this CI.")
-        return {"token": given["token"], "renew_at": time.time() + max(lasts - RENEW_BEFORE, 5)}
+        issued = response.document()
+        lifetime = seconds_until(issued["expires_at"], response.headers.get("date"))
+        self.portal.voice.say(f"Signed in as {issued['service_account']} using OIDC.")
+        return {"token": issued["token"], "renew_at": time.time() + max(lifetime - RENEW_BEFORE, 5)}
 
 
 def seconds_until(end: str, date: str | None) -> float:
-    """Return how long a token lasts by the portal's own clock; that of a runner may be wrong."""
+    """Return the token's remaining lifetime by the server's clock. The runner's may be wrong."""
     from datetime import datetime
     from email.utils import parsedate_to_datetime
 
     now = parsedate_to_datetime(date).timestamp() if date else time.time()
-    moment = datetime.fromisoformat(end.replace("Z", "+00:00"))  # noqa: FURB162 -- Python 3.9
-    return moment.timestamp() - now
+    expires_at = datetime.fromisoformat(end.replace("Z", "+00:00"))  # noqa: FURB162 -- Python 3.9
+    return expires_at.timestamp() - now
 
 
 # ── arguments.py ──────────────────────────────────────────────────────────────────────────────────
@@ -613,37 +639,42 @@ _SECONDS = {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86400}
 
 
 def duration(text: str) -> float:
-    """Return the seconds of 90, 30m or 2h."""
-    found = _TIME.fullmatch(text)
-    if found is None:
-        raise argparse.ArgumentTypeError(f"{text!r} is no time. Write 90, 30m or 2h.")
-    return float(found[1]) * _SECONDS[found[2]]
+    """Parse a duration such as 90, 30m or 2h into seconds."""
+    match = _TIME.fullmatch(text)
+    if match is None:
+        raise argparse.ArgumentTypeError(
+            f"invalid duration {text!r}; use a value such as 90, 30m or 2h"
+        )
+    return float(match[1]) * _SECONDS[match[2]]
 
 
 class InOrder(argparse.Action):
-    """Keeps flags in the order in which they came: a report is about the artifact before it."""
+    """Collects options in order, because each report belongs to the preceding artifact."""
 
     def __call__(self, parser: Any, namespace: Any, values: Any, option_string: Any = None) -> None:
-        """Note one."""
-        namespace.things = [*(namespace.things or ()), (self.option_strings[0], values)]
+        """Append the option and its value."""
+        namespace.ordered_options = [
+            *(namespace.ordered_options or ()),
+            (self.option_strings[0], values),
+        ]
 
 
 def given(value: str) -> str:
-    """Refuse an empty value: a variable that is not set must not mean the default."""
+    """Reject an empty value, so that an unset variable does not select the default."""
     if not value.strip():
-        raise argparse.ArgumentTypeError("it is empty; is the variable set?")
+        raise argparse.ArgumentTypeError("the value is empty; check that the variable is set")
     return value
 
 
 def approval_job(job: str) -> str:
-    """Refuse to leave a job on hold where there is none."""
+    """Reject ``--hold`` outside CircleCI."""
     if not os.environ.get("CIRCLE_WORKFLOW_ID"):
-        raise argparse.ArgumentTypeError("only CircleCI has approval jobs. Use --wait.")
+        raise argparse.ArgumentTypeError("approval jobs are only available in CircleCI; use --wait")
     return given(job)
 
 
 def texts(parser: argparse.ArgumentParser, **flags: str) -> None:
-    """Add flags that take a text; each may be a variable too: --since is GATEHOUSE_SINCE."""
+    """Add string options that default to environment variables: --since to GATEHOUSE_SINCE."""
     for name, help_text in flags.items():
         default = os.environ.get(f"GATEHOUSE_{name.upper()}") or None
         flag = f"--{name.replace('_', '-')}"
@@ -651,117 +682,139 @@ def texts(parser: argparse.ArgumentParser, **flags: str) -> None:
 
 
 def for_every_command() -> argparse.ArgumentParser:
-    """Return the flags that all commands take."""
+    """Return a parser with the options that all commands share."""
     flags = argparse.ArgumentParser(add_help=False)
     texts(
         flags,
-        url="where the portal is",
-        project="the project's short name",
-        version="of this build; the tag that is built, or else the commit",
-        token_file="holds the token; - is standard input",
-        ca_file="certificates (PEM) under which the portal is believed",
+        url="Gatehouse URL",
+        project="project slug",
+        version="version of this build (default: the Git tag, or else the commit)",
+        token_file="file that contains the API token; use - for standard input",
+        ca_file="CA certificates (PEM) for verifying the server",
     )
-    flags.add_argument("--no-oidc", action="store_true", help="do not sign in by the CI's word")
+    flags.add_argument(
+        "--no-oidc", action="store_true", help="do not sign in with the CI system's OIDC token"
+    )
     output = os.environ.get("GATEHOUSE_OUTPUT", "text")
     flags.add_argument("--output", choices=("text", "json"), default=output)
-    flags.add_argument("--quiet", action="store_true", help="print problems only")
+    flags.add_argument("--quiet", action="store_true", help="print only warnings and errors")
     return flags
 
 
 def about_artifacts(parser: argparse.ArgumentParser) -> None:
-    """Add what can be said about something that was built."""
+    """Add the options that describe an artifact."""
     texts(
         parser,
-        name="of the artifact, where it is not that of the image or the file",
+        name="artifact name (default: the image or file name)",
         kind="image, model, dataset, package, chart or file",
-        since="the last release, as a tag or commit: authors are counted from there",
+        since="tag or commit of the previous release; authors are collected from there",
     )
 
 
 def about_reports(parser: argparse.ArgumentParser) -> None:
-    """Add what can be said about a report."""
+    """Add the options that describe a report."""
     texts(
         parser,
-        report_name="the job or check that the report is of",
-        report_kind="of the report; the portal finds it out",
+        report_name="name of the job or check that produced the report",
+        report_kind="report type (default: detected automatically)",
     )
 
 
 def about_requests(parser: argparse.ArgumentParser) -> None:
-    """Add what can be said when one asks for an environment."""
+    """Add the options that describe a change request."""
     parser.add_argument("environment", type=given)
     texts(
         parser,
-        reason="what it is for; people decide by it",
-        not_before="when to begin at the earliest, as 2027-01-10T07:00:00+01:00",
-        when="next_window, to begin when the next change window opens",
-        ticket="key or address of the ticket that asks for it",
-        incident="number or address of the incident that an emergency change mends",
+        reason="reason for the change, shown to approvers",
+        not_before="earliest start time, such as 2027-01-10T07:00:00+01:00",
+        when="use next_window to start when the next change window opens",
+        ticket="key or URL of the related ticket",
+        incident="number or URL of the incident that an emergency change fixes",
     )
     kinds = ("promotion", "rollback", "emergency")
     parser.add_argument("--change-kind", choices=kinds, default="promotion")
-    either = parser.add_mutually_exclusive_group()
-    either.add_argument("--wait", action="store_true", help="wait for the verdict")
-    help_text = "the approval job of CircleCI behind this one; Gatehouse approves it"
-    either.add_argument("--hold", type=approval_job, help=help_text, metavar="JOB")
+    exclusive = parser.add_mutually_exclusive_group()
+    exclusive.add_argument("--wait", action="store_true", help="wait for the verdict")
+    help_text = "name of the next CircleCI approval job, which Gatehouse will approve"
+    exclusive.add_argument("--hold", type=approval_job, help=help_text, metavar="JOB")
 
 
-RUN_HELP = "id of this pipeline run, which uses up the approval; default: the CI's own"
+RUN_HELP = "ID of the pipeline run that uses the approval (default: from the CI system)"
 
 
 def about_waiting(parser: argparse.ArgumentParser) -> None:
-    """Add what can be said about the wait for a verdict."""
-    ends = ("deployed", "approved", "clearance")
+    """Add the options that control waiting for a verdict."""
+    wait_targets = ("deployed", "approved", "clearance")
     help_text = "use clearance if this pipeline deploys: approved is also true during a freeze"
-    parser.add_argument("--for", dest="wait_for", choices=ends, default="deployed", help=help_text)
+    parser.add_argument(
+        "--for", dest="wait_for", choices=wait_targets, default="deployed", help=help_text
+    )
     texts(parser, run=RUN_HELP)
-    parser.add_argument("--timeout", type=duration, default=3600.0, help="90, 30m or 2h; 1h")
-    more = "go on waiting while a gate blocks, such as for a report of another job"
-    parser.add_argument("--through-blocks", action="store_true", help=more)
-    texts(parser, dotenv="a file to leave the change request's number in")
+    parser.add_argument(
+        "--timeout",
+        type=duration,
+        default=3600.0,
+        help="maximum wait, such as 90, 30m or 2h (default: 1h)",
+    )
+    blocks_help = "keep waiting while a gate fails, for example until another job uploads a report"
+    parser.add_argument("--through-blocks", action="store_true", help=blocks_help)
+    texts(parser, dotenv="dotenv file to append the change request number to")
 
 
 def of_register(parser: argparse.ArgumentParser) -> None:
-    """Add the words of register."""
-    parser.add_argument("what", type=given, metavar="IMAGE@DIGEST|FILE")
-    parser.add_argument("--report", type=given, action="append", metavar="FILE", help="about it")
+    """Add the arguments of ``register``."""
+    parser.add_argument("reference", type=given, metavar="IMAGE@DIGEST|FILE")
+    parser.add_argument(
+        "--report",
+        type=given,
+        action="append",
+        metavar="FILE",
+        help="report to upload for the artifact",
+    )
     about_artifacts(parser)
     about_reports(parser)
 
 
 def of_report(parser: argparse.ArgumentParser) -> None:
-    """Add the words of report."""
+    """Add the arguments of ``report``."""
     parser.add_argument("files", type=given, nargs="+", metavar="FILE")
-    texts(parser, artifact="what it is about, where there are several")
+    texts(parser, artifact="artifact that the reports belong to, if the version has several")
     about_reports(parser)
 
 
 def of_release(parser: argparse.ArgumentParser) -> None:
-    """Add the words of release."""
-    help_text = "one that is in it; all that are registered as this version, when left out"
+    """Add the arguments of ``release``."""
+    help_text = "artifact to include (default: all that are registered with this version)"
     parser.add_argument("--artifact", type=given, action="append", metavar="NAME", help=help_text)
-    texts(parser, notes_file="what is new in it")
+    texts(parser, notes_file="file that contains the release notes")
 
 
 def of_request(parser: argparse.ArgumentParser) -> None:
-    """Add the words of request."""
+    """Add the arguments of ``request``."""
     about_requests(parser)
     about_waiting(parser)
 
 
 def of_ship(parser: argparse.ArgumentParser) -> None:
-    """Add the words of ship."""
-    what: dict[str, Any] = {"action": InOrder, "type": given, "dest": "things"}
-    parser.add_argument("--artifact", metavar="IMAGE@DIGEST|FILE", help="once for each", **what)
-    parser.add_argument("--report", metavar="FILE", help="about the artifact before it", **what)
-    texts(parser, since="the last release, as a tag or commit: authors are counted from there")
+    """Add the arguments of ``ship``."""
+    ordered: dict[str, Any] = {"action": InOrder, "type": given, "dest": "ordered_options"}
+    parser.add_argument(
+        "--artifact",
+        metavar="IMAGE@DIGEST|FILE",
+        help="artifact to include; can be repeated",
+        **ordered,
+    )
+    parser.add_argument(
+        "--report", metavar="FILE", help="report for the preceding artifact", **ordered
+    )
+    texts(parser, since="tag or commit of the previous release; authors are collected from there")
     parser.set_defaults(name="", kind="")
     about_reports(parser)
     of_request(parser)
 
 
 def of_wait(parser: argparse.ArgumentParser) -> None:
-    """Add the words of wait."""
+    """Add the arguments of ``wait``."""
     parser.add_argument("change_request", type=given, nargs="?", metavar="CR-42")
     about_waiting(parser)
 
@@ -774,20 +827,20 @@ def of_finish(parser: argparse.ArgumentParser) -> None:
 
 
 def of_verify(parser: argparse.ArgumentParser) -> None:
-    """Add the words of verify."""
-    parser.add_argument("what", type=given, metavar="IMAGE@DIGEST|FILE")
+    """Add the arguments of ``verify``."""
+    parser.add_argument("reference", type=given, metavar="IMAGE@DIGEST|FILE")
     parser.add_argument("--environment", type=given, required=True)
     about_artifacts(parser)
 
 
 def of_withdraw(parser: argparse.ArgumentParser) -> None:
-    """Add the words of withdraw."""
+    """Add the arguments of ``withdraw``."""
     parser.add_argument("change_request", type=given, metavar="CR-42")
-    texts(parser, comment="why")
+    texts(parser, comment="reason for withdrawing")
 
 
 def of_environment(parser: argparse.ArgumentParser) -> None:
-    """Add the words of what is asked about an environment."""
+    """Add the positional environment argument."""
     parser.add_argument("environment", type=given)
 
 
@@ -796,7 +849,7 @@ def of_environment(parser: argparse.ArgumentParser) -> None:
 
 
 class Ci:
-    """Where a CI says what it builds; names in braces are its variables."""
+    """Templates for a CI system's build details. Names in braces are environment variables."""
 
     def __init__(
         self, name: str, marker: str, *, tag: str, commit: str, home: str, build: str, run: str
@@ -829,7 +882,7 @@ KNOWN_CIS = (
 
 
 def filled(template: str) -> str:
-    """Return the text with the values of its variables; nothing when one is missing."""
+    """Expand environment variables in the template. Return "" if any is unset."""
     names = re.findall(r"\{(\w+)\}", template)
     if not all(os.environ.get(name) for name in names):
         return ""
@@ -837,16 +890,16 @@ def filled(template: str) -> str:
 
 
 def this_ci() -> Ci:
-    """Return the CI that runs this job, or one that knows nothing."""
-    nobody = Ci("no CI that is known here", "", tag="", commit="", home="", build="", run="")
-    return next((ci for ci in KNOWN_CIS if os.environ.get(ci.marker)), nobody)
+    """Return the CI system that runs this job, or a placeholder with empty templates."""
+    unknown = Ci("not detected", "", tag="", commit="", home="", build="", run="")
+    return next((ci for ci in KNOWN_CIS if os.environ.get(ci.marker)), unknown)
 
 
-def run_id(settings: argparse.Namespace) -> str:
+def run_id(args: argparse.Namespace) -> str:
     """Return the id of this pipeline run. Outside a known CI, one shell or script is one run."""
     from socket import gethostname
 
-    return str(settings.run or filled(this_ci().run) or f"{gethostname()}-{os.getppid()}")[-120:]
+    return str(args.run or filled(this_ci().run) or f"{gethostname()}-{os.getppid()}")[-120:]
 
 
 # ── git.py ────────────────────────────────────────────────────────────────────────────────────────
@@ -854,41 +907,43 @@ def run_id(settings: argparse.Namespace) -> str:
 
 FROM_THE_BEGINNING = "0" * 40
 MOST_COMMITS = 200
-"""People read them; more would be skipped."""
+"""The commit list is for reviewers, who would not read a longer one."""
 
 
 class Checkout:
-    """The Git repository that this is run in, if it is in one."""
+    """The Git repository in the working directory, if there is one."""
 
     def __init__(self) -> None:
-        found = run("git", "rev-parse", "--verify", "HEAD")
+        process = run("git", "rev-parse", "--verify", "HEAD")
         self.why_not = ""
-        if found is None:
-            self.why_not = "there is no git on this machine"
-        elif found.returncode and self.git("rev-parse", "--git-dir"):
-            self.why_not = "this repository has no commit yet"
-        elif found.returncode:
-            self.why_not = found.stderr.strip() or "this is no Git repository"
-        self.commit = "" if self.why_not else str(found.stdout).strip()
+        if process is None:
+            self.why_not = "git is not installed"
+        elif process.returncode and self.git("rev-parse", "--git-dir"):
+            self.why_not = "the repository has no commits"
+        elif process.returncode:
+            self.why_not = process.stderr.strip() or "not a Git repository"
+        self.commit = "" if self.why_not else str(process.stdout).strip()
 
-    def git(self, *words: str) -> str | None:
-        """Return what git prints; None when it refuses."""
-        done = run("git", *words)
-        return str(done.stdout).strip() if done is not None and not done.returncode else None
+    def git(self, *arguments: str) -> str | None:
+        """Run git and return its output, or None if it fails."""
+        process = run("git", *arguments)
+        return (
+            str(process.stdout).strip() if process is not None and not process.returncode else None
+        )
 
     def home(self) -> str:
-        """Return where the repository lies; never with the password that a CI put there."""
+        """Return the repository URL without embedded credentials."""
         url = filled(this_ci().home) or self.git("remote", "get-url", "origin") or ""
         return re.sub(r"^(\w+://)[^/@]*@", r"\1", url)[:500]
 
-    def since(self, named: str, registered: Iterable[str]) -> str:
-        """Return the commit of the last release: the one that is named, else the last one registered."""
-        if named:
-            commit = self.git("rev-parse", "--verify", "--quiet", f"{named}^{{commit}}")
+    def since(self, ref: str, registered: Iterable[str]) -> str:
+        """Return the previous release's commit: the given ref, or the last registered ancestor."""
+        if ref:
+            commit = self.git("rev-parse", "--verify", "--quiet", f"{ref}^{{commit}}")
             if commit is None:
                 raise Stop(
                     WRONG_USE,
-                    f"This clone has no commit {named!r}. Fetch the tags and the whole history.",
+                    f"Commit {ref!r} is not in this clone. Fetch the tags and the full history.",
                 )
             return commit
         for commit in registered:
@@ -903,8 +958,10 @@ class Checkout:
         from calendar import timegm
 
         created = timegm(time.strptime(project_created_at[:19], "%Y-%m-%dT%H:%M:%S"))
-        form = "--format=%H %at %ct"
-        log = self.git("log", "--no-show-signature", "--first-parent", form, self.commit, "--")
+        log_format = "--format=%H %at %ct"
+        log = self.git(
+            "log", "--no-show-signature", "--first-parent", log_format, self.commit, "--"
+        )
         start = ""
         # Oldest first, so that a backdated commit cannot move the start past newer ones.
         for commit, *times in map(str.split, reversed((log or "").splitlines()[1:])):
@@ -914,43 +971,52 @@ class Checkout:
         return start
 
     def authors(self, since: str) -> tuple[list[dict[str, str]], bool]:
-        """Return everybody whom a commit after that one names, and whether the clone hides some."""
+        """Return the authors of all commits after ``since``, and whether the clone is too shallow."""
         # Lower-case placeholders ignore .mailmap, which may add an identity but must not hide one.
-        form = (
+        log_format = (
             "%x00%H%n%an <%ae>%n%cn <%ce>%n%aN <%aE>%n%cN <%cE>%n"
             "%(trailers:key=Co-authored-by,valueonly)"
         )
-        span = self.commit if since == FROM_THE_BEGINNING else f"{since}..{self.commit}"
+        revision_range = self.commit if since == FROM_THE_BEGINNING else f"{since}..{self.commit}"
         log = self.git(
-            "--no-replace-objects", "log", "--no-show-signature", f"--format={form}", span, "--"
+            "--no-replace-objects",
+            "log",
+            "--no-show-signature",
+            f"--format={log_format}",
+            revision_range,
+            "--",
         )
         if log is None:
-            raise Stop(WRONG_USE, f"git could not tell who wrote {span}.")
-        people: dict[str, dict[str, str]] = {}
+            raise Stop(
+                WRONG_USE, f"git log failed for {revision_range}, so the authors are unknown."
+            )
+        authors: dict[str, dict[str, str]] = {}
         commits = set()
-        for each in log.split("\0")[1:]:
-            commit, *lines = each.splitlines()
+        for entry in log.split("\0")[1:]:
+            commit, *lines = entry.splitlines()
             commits.add(commit)
             for line in lines:
-                found = re.fullmatch(r"\s*(.*?)\s*<([^<>]*)>\s*", line)
-                if found and any(found.groups()):
-                    name, email = found.groups()
-                    people.setdefault(f"{name} {email}", {"name": name[:254], "email": email[:254]})
-        return list(people.values()), bool(commits & self._cut_off())
+                match = re.fullmatch(r"\s*(.*?)\s*<([^<>]*)>\s*", line)
+                if match and any(match.groups()):
+                    name, email = match.groups()
+                    authors.setdefault(
+                        f"{name} {email}", {"name": name[:254], "email": email[:254]}
+                    )
+        return list(authors.values()), bool(commits & self._cut_off())
 
     def commits(self, since: str) -> list[dict[str, str]]:
-        """Return the newest commits after that one, each with the first line of its message."""
-        span = self.commit if since == FROM_THE_BEGINNING else f"{since}..{self.commit}"
+        """Return the newest commits after ``since``, each with its subject line."""
+        revision_range = self.commit if since == FROM_THE_BEGINNING else f"{since}..{self.commit}"
         log = self.git(
             "log",
             "--no-show-signature",
             f"--max-count={MOST_COMMITS}",
             "--format=%H %s",
-            span,
+            revision_range,
             "--",
         )
-        listed = (line.partition(" ") for line in (log or "").splitlines())
-        return [{"id": commit, "title": title[:300]} for commit, _, title in listed if commit]
+        entries = (line.partition(" ") for line in (log or "").splitlines())
+        return [{"id": commit, "title": title[:300]} for commit, _, title in entries if commit]
 
     def _cut_off(self) -> set[str]:
         """Return the commits whose parents a shallow clone left out."""
@@ -969,52 +1035,53 @@ def checked_out_commit() -> dict[str, str]:
 # Identifying and registering artifact versions.
 
 MAX_AUTHORS = 450
-"""The portal accepts 500; the rest is left for authors who are added later."""
+"""The server accepts 500. The remainder is reserved for authors who are added later."""
 _DIGEST = re.compile(r"sha256:[0-9a-f]{64}")
 _IMAGE = re.compile(r"(?P<uri>[^@\s]+?)(:[\w][\w.-]{0,127})?@(?P<digest>sha256:[0-9a-f]{64})")
 
 
-def version_of(settings: argparse.Namespace) -> str:
-    """Return the label of this build: as named, else the tag that is built, else the commit."""
-    if settings.version:
-        return str(settings.version)
+def version_of(args: argparse.Namespace) -> str:
+    """Return the build's version: the option if given, else the Git tag, else the commit."""
+    if args.version:
+        return str(args.version)
     tag = filled(this_ci().tag)
     if tag.startswith("refs/tags/"):
         return re.sub(r"[^A-Za-z0-9.+_-]+", "-", tag[len("refs/tags/") :])
     commit = filled(this_ci().commit) or Checkout().commit
     if not commit:
-        raise Stop(WRONG_USE, "Name the version: --version or GATEHOUSE_VERSION.")
+        raise Stop(WRONG_USE, "No version specified. Use --version or set GATEHOUSE_VERSION.")
     return commit[:12]
 
 
-def described(what: str, settings: argparse.Namespace) -> dict[str, Any]:
-    """Return name, kind, digest and place of an image by its digest, or of a file."""
-    if os.path.isfile(what):
-        thing = of_buildx(what) or of_file(what)
-    elif found := _IMAGE.fullmatch(what):
-        thing = of_image(found["uri"], found["digest"])
-    elif _DIGEST.fullmatch(what) and settings.name:
-        thing = {"artifact": settings.name, "kind": "image", "digest": what}
+def described(reference: str, args: argparse.Namespace) -> dict[str, Any]:
+    """Return the name, kind, digest and URI of an image reference or a file."""
+    if os.path.isfile(reference):
+        description = of_buildx(reference) or of_file(reference)
+    elif match := _IMAGE.fullmatch(reference):
+        description = of_image(match["uri"], match["digest"])
+    elif _DIGEST.fullmatch(reference) and args.name:
+        description = {"artifact": args.name, "kind": "image", "digest": reference}
     else:
         raise Stop(
             WRONG_USE,
-            f"{what} is neither an image with its digest (registry.example.com/api@sha256:…) nor a file. "
-            "Push first; then the registry, or docker buildx with --metadata-file, tells the digest.",
+            f"{reference} is not a file or an image with a digest "
+            "(registry.example.com/api@sha256:…). Push the image first, then get the digest from "
+            "the registry or from docker buildx --metadata-file.",
         )
-    if settings.name:
-        thing["artifact"] = settings.name
-    if settings.kind:
-        thing["kind"] = settings.kind
-    return thing
+    if args.name:
+        description["artifact"] = args.name
+    if args.kind:
+        description["kind"] = args.kind
+    return description
 
 
 def of_image(uri: str, digest: str) -> dict[str, Any]:
-    """Return an image; its name is the last part of its place."""
+    """Describe an image. Its name is the last segment of its URI."""
     return {"artifact": uri.rpartition("/")[2], "kind": "image", "digest": digest, "uri": uri}
 
 
 def of_buildx(path: str) -> dict[str, Any] | None:
-    """Return the image that a file tells of which ``docker buildx build --metadata-file`` wrote."""
+    """Describe the image in a ``docker buildx build --metadata-file`` file; None for other files."""
     if not path.endswith(".json") or os.path.getsize(path) > 1_000_000:
         return None
     try:
@@ -1026,27 +1093,27 @@ def of_buildx(path: str) -> dict[str, Any] | None:
 
 
 def of_file(path: str) -> dict[str, Any]:
-    """Return a file by the hash of its bytes."""
+    """Describe a file by its SHA-256 digest."""
     from hashlib import sha256
 
-    total = sha256()
+    hasher = sha256()
     with open(path, "rb") as file:
         while block := file.read(1 << 20):
-            total.update(block)
+            hasher.update(block)
     kind = "package" if path.endswith((".whl", ".tar.gz", ".deb", ".rpm", ".jar")) else "file"
     return {
         "artifact": os.path.basename(path),
         "kind": kind,
-        "digest": f"sha256:{total.hexdigest()}",
+        "digest": f"sha256:{hasher.hexdigest()}",
     }
 
 
 def source_of(
-    portal: Portal, artifact: str, settings: argparse.Namespace, start: str | None = None
+    client: Portal, artifact: str, args: argparse.Namespace, start: str | None = None
 ) -> dict[str, Any]:
-    """Return where it came from and who wrote it since the version that was registered before.
+    """Return the build's source details and its authors since the last registered version.
 
-    `start` is the starting commit that the portal has recorded, if it rejected the computed one.
+    `start` is the starting commit that the server has recorded, if it rejected the computed one.
     """
     checkout, ci = Checkout(), this_ci()
     source: dict[str, Any] = {
@@ -1054,19 +1121,20 @@ def source_of(
         "commit": checkout.commit or filled(ci.commit),
     }
     if checkout.why_not:
-        portal.voice.warn(
-            f"Nobody can tell who wrote this, and policies may ask: {checkout.why_not}."
+        client.voice.warn(
+            f"Cannot determine the commit authors, which policies may require: {checkout.why_not}."
         )
         return {name: value for name, value in source.items() if value}
-    earlier = portal.get(f"{portal.project}artifact-versions/", artifact=artifact)["results"]
-    since = checkout.since(settings.since, (each["source"]["commit"] for each in earlier))
-    authors, are_hidden = checkout.authors(since)
-    if are_hidden:
+    earlier = client.get(f"{client.project}artifact-versions/", artifact=artifact)["results"]
+    since = checkout.since(args.since, (previous["source"]["commit"] for previous in earlier))
+    authors, is_truncated = checkout.authors(since)
+    if is_truncated:
         raise Stop(
             WRONG_USE,
-            "This is a shallow clone: it hides who wrote the commits since the last release, and nobody may "
-            "approve their own work. Fetch the whole history (GitHub: fetch-depth: 0, GitLab: GIT_DEPTH: 0, "
-            "Jenkins: no shallow clone, anywhere: git fetch --unshallow).",
+            "Cannot determine the authors since the last release because this is a shallow "
+            "clone. Gatehouse needs them to prevent self-approval. Fetch the full history "
+            "(GitHub: fetch-depth: 0, GitLab: GIT_DEPTH: 0, Jenkins: disable shallow clone, "
+            "elsewhere: git fetch --unshallow).",
         )
     source |= (
         {"authors": authors, "authors_since": since}
@@ -1075,7 +1143,7 @@ def source_of(
     )
     if since == FROM_THE_BEGINNING:
         if start is None:
-            start = checkout.starting_commit(portal.get(portal.project)["created_at"])
+            start = checkout.starting_commit(client.get(client.project)["created_at"])
         since = checkout.since("", [start])
         if since != FROM_THE_BEGINNING:
             recent = checkout.authors(since)[0]
@@ -1087,43 +1155,47 @@ def source_of(
     return {name: value for name, value in source.items() if value}
 
 
-def register(portal: Portal, what: str, settings: argparse.Namespace) -> dict[str, Any]:
-    """Register one artifact version and return it; the same again is the same."""
-    thing = described(what, settings)
-    version = version_of(settings)
-    known = portal.get(
-        f"{portal.project}artifact-versions/", artifact=thing["artifact"], version=version
+def register(client: Portal, reference: str, args: argparse.Namespace) -> dict[str, Any]:
+    """Register an artifact version and return it. Idempotent."""
+    description = described(reference, args)
+    version = version_of(args)
+    existing = client.get(
+        f"{client.project}artifact-versions/", artifact=description["artifact"], version=version
     )
-    for found in known["results"]:
-        if found["digest"] == thing["digest"]:  # who wrote it was said then
-            portal.voice.say(f"{found['artifact']} {version} was registered before.")
-            return dict(found)
-    body = {**thing, "version": version, "source": source_of(portal, thing["artifact"], settings)}
+    for candidate in existing["results"]:
+        if candidate["digest"] == description["digest"]:  # its authors were recorded then
+            client.voice.say(f"{candidate['artifact']} {version} is already registered.")
+            return dict(candidate)
+    body = {
+        **description,
+        "version": version,
+        "source": source_of(client, description["artifact"], args),
+    }
     try:
-        made = portal.post(f"{portal.project}artifact-versions/", body)
-    except Stop as stop:
-        wrong = stop.problem.get("errors", {})
-        if "artifact" in wrong:
-            sentence = (
-                f"{thing['artifact']!r} is no name for it. {stop.sentence} "
-                "register --name gives another."
+        created = client.post(f"{client.project}artifact-versions/", body)
+    except Stop as error:
+        field_errors = error.problem.get("errors", {})
+        if "artifact" in field_errors:
+            message = (
+                f"Invalid artifact name {description['artifact']!r}. {error.sentence} Use "
+                "register --name to choose another."
             )
-            raise Stop(stop.status, sentence, stop.problem) from stop
-        if not {"source.build_url", "source.starting_commit"} & wrong.keys():
+            raise Stop(error.status, message, error.problem) from error
+        if not {"source.build_url", "source.starting_commit"} & field_errors.keys():
             raise
-        if "source.starting_commit" in wrong:
-            recorded = stop.problem.get("starting_commit", "")
-            body["source"] = source_of(portal, thing["artifact"], settings, recorded)
-        if "source.build_url" in wrong:
-            portal.voice.warn(f"The build's address is left out: {stop.sentence}")
+        if "source.starting_commit" in field_errors:
+            recorded = error.problem.get("starting_commit", "")
+            body["source"] = source_of(client, description["artifact"], args, recorded)
+        if "source.build_url" in field_errors:
+            client.voice.warn(f"Omitting the build URL: {error.sentence}")
             del body["source"]["build_url"]
-        made = portal.post(f"{portal.project}artifact-versions/", body)
-    count = len(made["source"]["authors"])
+        created = client.post(f"{client.project}artifact-versions/", body)
+    count = len(created["source"]["authors"])
     authors = "1 author" if count == 1 else f"{count} authors"
-    portal.voice.say(
-        f"Registered {made['artifact']} {version} as {made['digest'][:19]}…, {authors}."
+    client.voice.say(
+        f"Registered {created['artifact']} {version} as {created['digest'][:19]}…, {authors}."
     )
-    return dict(made)
+    return dict(created)
 
 
 # ── change_requests.py ────────────────────────────────────────────────────────────────────────────
@@ -1136,69 +1208,69 @@ UNFINISHED = (
 """States of a change request, the most advanced first."""
 
 
-def ask_for(portal: Portal, release: int | str, settings: argparse.Namespace) -> int:
-    """Open a change request and return its number; one that is on its way already is followed."""
-    wanted = str(settings.version_there)
-    now = portal.get(f"{portal.project}environments/{settings.environment}/")
-    if now["release"] == wanted and now["change_request"] and not now["doubts"]:
-        portal.voice.say(f"{wanted} is on {settings.environment} already.")
-        return int(now["change_request"])
+def ask_for(client: Portal, release: int | str, args: argparse.Namespace) -> int:
+    """Submit a change request and return its number. Reuses one that is already open."""
+    version = str(args.release_version)
+    current = client.get(f"{client.project}environments/{args.environment}/")
+    if current["release"] == version and current["change_request"] and not current["doubts"]:
+        client.voice.say(f"{version} is already deployed to {args.environment}.")
+        return int(current["change_request"])
     build = filled(this_ci().build)
     body = {
         "release": release,
-        "environment": settings.environment,
-        "kind": settings.change_kind,
-        "reason": settings.reason or f"Release {wanted}" + (f", built by {build}" if build else ""),
+        "environment": args.environment,
+        "kind": args.change_kind,
+        "reason": args.reason or f"Release {version}" + (f", built by {build}" if build else ""),
     }
     for name in ("not_before", "when", "ticket", "incident"):
-        if getattr(settings, name):
-            body[name] = getattr(settings, name)
+        if getattr(args, name):
+            body[name] = getattr(args, name)
     try:
-        made = portal.post(f"{portal.project}change-requests/", body)
-    except Stop as stop:
-        if "change_request" not in stop.problem:
+        created = client.post(f"{client.project}change-requests/", body)
+    except Stop as error:
+        if "change_request" not in error.problem:
             raise
-        return int(stop.problem["change_request"])
-    return int(made["number"])
+        return int(error.problem["change_request"])
+    return int(created["number"])
 
 
 def number_of(text: str) -> int:
-    """Return the number of CR-42."""
-    found = re.fullmatch(r"(?:CR-)?(\d{1,18})", text, re.IGNORECASE)
-    if found is None:
-        raise Stop(WRONG_USE, f"{text!r} is no change request. Write it as CR-42.")
-    return int(found[1])
+    """Parse a reference such as CR-42 into its number."""
+    match = re.fullmatch(r"(?:CR-)?(\d{1,18})", text, re.IGNORECASE)
+    if match is None:
+        raise Stop(WRONG_USE, f"Invalid change request {text!r}. Use the format CR-42.")
+    return int(match[1])
 
 
-def hand_on(portal: Portal, number: int, settings: argparse.Namespace) -> None:
-    """Tell the address, and leave the number for later steps of the pipeline."""
-    url = f"{portal.url}/change-requests/CR-{number}/"
-    portal.voice.say(f"CR-{number}: {url}")
-    portal.voice.result.update(change_request=number, url=url)
+def hand_on(client: Portal, number: int, args: argparse.Namespace) -> None:
+    """Print the change request's URL and export its number for later pipeline steps."""
+    url = f"{client.url}/change-requests/CR-{number}/"
+    client.voice.say(f"CR-{number}: {url}")
+    client.voice.result.update(change_request=number, url=url)
     for path, names in (
         (os.environ.get("GITHUB_OUTPUT"), ("change-request", "url")),
-        (settings.dotenv, ("GATEHOUSE_CHANGE_REQUEST", "GATEHOUSE_CHANGE_REQUEST_URL")),
+        (args.dotenv, ("GATEHOUSE_CHANGE_REQUEST", "GATEHOUSE_CHANGE_REQUEST_URL")),
     ):
         if path:
             with open(path, "a", encoding="utf-8") as file:
                 file.write(f"{names[0]}=CR-{number}\n{names[1]}={url}\n")
 
 
-def leave_on_hold(portal: Portal, number: int, settings: argparse.Namespace) -> None:
-    """Let the portal approve the approval job behind this one; nothing runs until then."""
+def leave_on_hold(client: Portal, number: int, args: argparse.Namespace) -> None:
+    """Ask Gatehouse to approve the next CircleCI approval job once the change is cleared."""
     body = {
         "system": "circleci",
         "run": os.environ["CIRCLE_WORKFLOW_ID"],
-        "job": settings.hold,
+        "job": args.hold,
         "change_request": f"CR-{number}",
     }
-    portal.post(f"{portal.project}environments/{settings.environment}/gate/", body)
-    portal.voice.say(f"{settings.hold} goes on as soon as CR-{number} may begin.")
+    client.post(f"{client.project}environments/{args.environment}/gate/", body)
+    client.voice.say(f"Job {args.hold} will be approved when CR-{number} is cleared to deploy.")
 
 
-def find_request(portal: Portal, version: str) -> int:
+def find_request(client: Portal, version: str) -> int:
     """Return the release's only open change request, or its newest if all have ended."""
-    requests = list(portal.pages(f"{portal.project}change-requests/", release=version))
+    requests = list(client.pages(f"{client.project}change-requests/", release=version))
     if not requests:
         raise Stop(WRONG_USE, f"Release {version} has no change request. Run gatehouse request.")
     unfinished = [request for request in requests if request["state"] in UNFINISHED]
@@ -1212,12 +1284,12 @@ def find_request(portal: Portal, version: str) -> int:
     return int((unfinished or requests)[0]["number"])
 
 
-def find_request_with(portal: Portal, environment: str, digest: str) -> int | None:
-    """Return the most advanced request that is not blocked and brings the digest to the environment."""
-    path = f"{portal.project}change-requests/"
+def find_request_with(client: Portal, environment: str, digest: str) -> int | None:
+    """Return the most advanced unblocked request that deploys the digest to the environment."""
+    path = f"{client.project}change-requests/"
     for state in UNFINISHED[:-1]:
-        for request in reversed(list(portal.pages(path, environment=environment, state=state))):
-            release = portal.get(f"releases/{request['release']['id']}/")
+        for request in reversed(list(client.pages(path, environment=environment, state=state))):
+            release = client.get(f"releases/{request['release']['id']}/")
             if any(item["digest"] == digest for item in release["items"]):
                 return int(request["number"])
     return None
@@ -1227,29 +1299,30 @@ def find_request_with(portal: Portal, environment: str, digest: str) -> int | No
 # Creating releases from registered artifact versions.
 
 
-def registered(portal: Portal, version: str, names: Sequence[str]) -> list[dict[str, Any]]:
-    """Return what is registered under the version: all of it, or what is named."""
-    there = {
-        each["artifact"]: each
-        for each in portal.pages(f"{portal.project}artifact-versions/", version=version)
+def registered(client: Portal, version: str, names: Sequence[str]) -> list[dict[str, Any]]:
+    """Return the artifact versions registered as ``version``, optionally limited to ``names``."""
+    by_name = {
+        item["artifact"]: item
+        for item in client.pages(f"{client.project}artifact-versions/", version=version)
     }
-    missing = [name for name in names if name not in there]
-    if missing or not there:
-        what = ", ".join(missing) or "Nothing"
+    missing = [name for name in names if name not in by_name]
+    if missing or not by_name:
+        missing_names = ", ".join(missing) or "any artifact"
         raise Stop(
-            WRONG_USE, f"{what} is not registered as {version}: run gatehouse register first."
+            WRONG_USE,
+            f"Version {version} is not registered for {missing_names}. Run gatehouse register first.",
         )
-    return [there[name] for name in names or sorted(there)]
+    return [by_name[name] for name in names or sorted(by_name)]
 
 
 def seal(
-    portal: Portal, version: str, items: Iterable[Mapping[str, Any]], notes: str
+    client: Portal, version: str, items: Iterable[Mapping[str, Any]], notes: str
 ) -> dict[str, Any]:
-    """Seal a release and return it; the same again is the same."""
+    """Create a release and return it. Idempotent."""
     ids = [item["id"] for item in items]
     body = {"version": version, "artifact_versions": ids, **({"notes": notes} if notes else {})}
-    release = portal.post(f"{portal.project}releases/", body)
-    portal.voice.say(
+    release = client.post(f"{client.project}releases/", body)
+    client.voice.say(
         f"Release {version}: {', '.join(item['artifact'] for item in release['items'])}."
     )
     return dict(release)
@@ -1260,52 +1333,55 @@ def seal(
 
 _TEST_SUITES = re.compile(rb"<testsuites?[\s>/]")
 _BAD_REPORT = 400
-"""The portal's answer to a file that it cannot read as a report."""
+"""The HTTP status for a file that the server cannot parse as a report."""
 
 
 def send_reports(
-    portal: Portal,
+    client: Portal,
     version: Mapping[str, Any],
     patterns: Sequence[str],
-    settings: argparse.Namespace,
+    args: argparse.Namespace,
 ) -> list[dict[str, Any]]:
-    """Send reports about a version. Files of one test run are one report; what is there already stays.
+    """Upload reports for an artifact version, skipping those that already exist.
 
-    One that is refused keeps no other out, and ends the command when all were sent.
+    Files from one test run form one report. If a report is rejected, the rest are still uploaded
+    before the command fails.
     """
     from hashlib import sha256
 
-    place = f"artifact-versions/{version['id']}/evidence/"
-    there = portal.get(place, counts="true")["results"]
-    sent, refused = [], []
+    endpoint = f"artifact-versions/{version['id']}/evidence/"
+    existing = client.get(endpoint, counts="true")["results"]
+    uploaded, errors = [], []
     files = files_named(patterns)
-    # The portal never replaces a report whose files belong to the same call.
+    # The server never replaces a report whose files belong to the same call.
     sent_with = " ".join(sha256(read_bytes(path)).hexdigest() for path in files)
     for paths in together(files):
         contents = [read_bytes(path) for path in paths]
-        found = same_report(there, contents, settings)
-        if found is None:
+        report = same_report(existing, contents, args)
+        if report is None:
             try:
-                found = upload(portal, place, list(zip(paths, contents)), sent_with, settings)
-            except Stop as stop:
-                if stop.problem.get("status") != _BAD_REPORT:
+                report = upload(client, endpoint, list(zip(paths, contents)), sent_with, args)
+            except Stop as error:
+                if error.problem.get("status") != _BAD_REPORT:
                     raise
-                refused.append(f"{', '.join(paths[:3])}: {stop.sentence}")
-                if "kind" in stop.problem.get("errors", {}):
-                    refused.append("Send it by itself, with --report-kind.")
+                errors.append(f"{', '.join(paths[:3])}: {error.sentence}")
+                if "kind" in error.problem.get("errors", {}):
+                    errors.append("Upload it separately with --report-kind.")
                 continue
-        sent.append(found)
-        name = f" {found['name']}" if found["name"] else ""
-        portal.voice.say(f"{version['artifact']}: {found['kind']}{name}: {found['summary']}")
-        for old in found.get("replaces", ()):
-            portal.voice.item(f"Replaces report {old['id']} ({old['file_name']}): {old['summary']}")
-    if refused:
-        raise Stop(WRONG_USE, " ".join(refused))
-    return sent
+        uploaded.append(report)
+        name = f" {report['name']}" if report["name"] else ""
+        client.voice.say(f"{version['artifact']}: {report['kind']}{name}: {report['summary']}")
+        for replaced in report.get("replaces", ()):
+            client.voice.item(
+                f"Replaces report {replaced['id']} ({replaced['file_name']}): {replaced['summary']}"
+            )
+    if errors:
+        raise Stop(WRONG_USE, " ".join(errors))
+    return uploaded
 
 
 def together(paths: Iterable[str]) -> Iterator[list[str]]:
-    """Yield what is one report: all JUnit files together, since build tools write one for each class."""
+    """Yield the files of each report. JUnit files are grouped, as tools write one per class."""
     suites = []
     for path in paths:
         if path.lower().endswith(".xml") and _TEST_SUITES.search(read_bytes(path, 4096)):
@@ -1317,29 +1393,29 @@ def together(paths: Iterable[str]) -> Iterator[list[str]]:
 
 
 def same_report(
-    there: Iterable[dict[str, Any]], contents: Sequence[bytes], settings: argparse.Namespace
+    existing: Iterable[dict[str, Any]], contents: Sequence[bytes], args: argparse.Namespace
 ) -> dict[str, Any] | None:
-    """Return the report that these very bytes are already; sent again they would undo signatures."""
+    """Return the existing report with identical content. A re-upload would invalidate approvals."""
     from hashlib import sha256
 
-    wanted = sorted(sha256(content).hexdigest() for content in contents)
-    for each in there:
-        hashes = sorted(file["sha256"] for file in each["files"]) or [each["sha256"]]
-        if hashes == wanted and settings.report_name in ("", each["name"]):
-            return each
+    digests = sorted(sha256(content).hexdigest() for content in contents)
+    for report in existing:
+        hashes = sorted(file["sha256"] for file in report["files"]) or [report["sha256"]]
+        if hashes == digests and args.report_name in ("", report["name"]):
+            return report
     return None
 
 
 def upload(
-    portal: Portal,
-    place: str,
+    client: Portal,
+    endpoint: str,
     files: Sequence[tuple[str, bytes]],
     sent_with: str,
-    settings: argparse.Namespace,
+    args: argparse.Namespace,
 ) -> dict[str, Any]:
-    """Send files as one report."""
+    """Upload the files as one report."""
     boundary = os.urandom(16).hex()
-    parts = [("name", settings.report_name), ("kind", settings.report_kind)]
+    parts = [("name", args.report_name), ("kind", args.report_kind)]
     parts += [("sent_with", sent_with), ("path", plain(files[0][0])[-500:])]
     body = b"".join(
         f'--{boundary}\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n'.encode()
@@ -1352,309 +1428,319 @@ def upload(
         body += head.encode() + content + b"\r\n"
     body += f"--{boundary}--\r\n".encode()
     kind = f"multipart/form-data; boundary={boundary}"
-    return dict(portal.ask("POST", place, body=body, content_type=kind).document())
+    return dict(client.ask("POST", endpoint, body=body, content_type=kind).document())
 
 
 # ── verdicts.py ───────────────────────────────────────────────────────────────────────────────────
 # Waiting for the verdict or clearance of a change request.
 
 HOLD = 25
-"""Seconds that the portal holds a call for the verdict."""
+"""How long the server keeps a verdict request open."""
 MAX_GATE_PAUSE = 10.0
 """Seconds between two calls to the gate, at most."""
 
 
-def follow(portal: Portal, number: int, settings: argparse.Namespace) -> int:
-    """Wait for the verdict and return the exit status; a reason is printed when it is a new one."""
-    if settings.wait_for == "clearance":
-        return wait_for_clearance(portal, number, settings)
-    until = time.monotonic() + settings.timeout
-    said: set[str] = set()
-    known, verdict = "", {}
+def follow(client: Portal, number: int, args: argparse.Namespace) -> int:
+    """Wait for the verdict and return the exit code. Each reason is printed once."""
+    if args.wait_for == "clearance":
+        return wait_for_clearance(client, number, args)
+    deadline = time.monotonic() + args.timeout
+    printed: set[str] = set()
+    etag, verdict = "", {}
     while True:
-        left = until - time.monotonic()
+        remaining = deadline - time.monotonic()
         try:
-            hold = f"{max(min(HOLD, left), 0):.0f}"
-            answer = portal.ask(
-                "GET", with_query(f"change-requests/{number}/verdict/", {"wait": hold}), known=known
+            wait = f"{max(min(HOLD, remaining), 0):.0f}"
+            response = client.ask(
+                "GET", with_query(f"change-requests/{number}/verdict/", {"wait": wait}), known=etag
             )
-        except Stop as stop:
-            if stop.status != NOT_TOLD or left <= 0:
+        except Stop as error:
+            if error.status != NOT_TOLD or remaining <= 0:
                 raise
-            portal.voice.warn(f"{stop.sentence} Asking again.")
+            client.voice.warn(f"{error.sentence} Retrying.")
             continue
-        if answer.status != 304:
-            verdict, known = answer.document(), answer.headers.get("etag", "")
-            said = tell(portal.voice, verdict, said)
-        portal.voice.result.update(verdict)
-        status = meaning_of(verdict, settings)
-        if status != PENDING or time.monotonic() >= until:
+        if response.status != 304:
+            verdict, etag = response.document(), response.headers.get("etag", "")
+            printed = tell(client.voice, verdict, printed)
+        client.voice.result.update(verdict)
+        status = meaning_of(verdict, args)
+        if status != PENDING or time.monotonic() >= deadline:
             return status
-        time.sleep(seconds_in(answer.headers.get("retry-after")))
+        time.sleep(seconds_in(response.headers.get("retry-after")))
 
 
-def wait_for_clearance(portal: Portal, number: int, settings: argparse.Namespace) -> int:
-    """Ask the environment's gate until it clears this run, which uses up the approval."""
-    until = time.monotonic() + settings.timeout
-    request = portal.get(f"change-requests/{number}/")
+def wait_for_clearance(client: Portal, number: int, args: argparse.Namespace) -> int:
+    """Poll the environment's gate until it clears this run, which uses up the approval."""
+    deadline = time.monotonic() + args.timeout
+    request = client.get(f"change-requests/{number}/")
     gate = f"projects/{request['project']}/environments/{request['environment']}/gate/"
-    body = {"run": run_id(settings), "change_request": f"CR-{number}", **checked_out_commit()}
-    summary, pause = "", 1.0
+    body = {"run": run_id(args), "change_request": f"CR-{number}", **checked_out_commit()}
+    summary, delay = "", 1.0
     while True:
         try:
-            answer = portal.post(gate, body)
-            verdict = portal.get(f"change-requests/{number}/verdict/")
-        except Stop as stop:
-            if stop.status != NOT_TOLD or time.monotonic() >= until:
+            response = client.post(gate, body)
+            verdict = client.get(f"change-requests/{number}/verdict/")
+        except Stop as error:
+            if error.status != NOT_TOLD or time.monotonic() >= deadline:
                 raise
-            portal.voice.warn(f"{stop.sentence} Asking again.")
+            client.voice.warn(f"{error.sentence} Retrying.")
             continue
-        portal.voice.result.update(verdict, clearance=answer["decision"], run=body["run"])
-        if answer["summary"] != summary:
-            summary = answer["summary"]
-            portal.voice.say(summary)
-        if answer["decision"] != "pending":
-            return YES if answer["decision"] == "approved" else NO
-        if meaning_of(verdict, settings) == NO:
+        client.voice.result.update(verdict, clearance=response["decision"], run=body["run"])
+        if response["summary"] != summary:
+            summary = response["summary"]
+            client.voice.say(summary)
+        if response["decision"] != "pending":
+            return YES if response["decision"] == "approved" else NO
+        if meaning_of(verdict, args) == NO:
             return NO
-        if (left := until - time.monotonic()) <= 0:
+        if (remaining := deadline - time.monotonic()) <= 0:
             return PENDING
-        time.sleep(min(pause, left))
-        pause = min(2 * pause, MAX_GATE_PAUSE)
+        time.sleep(min(delay, remaining))
+        delay = min(2 * delay, MAX_GATE_PAUSE)
 
 
-def tell(voice: Voice, verdict: Mapping[str, Any], said: set[str]) -> set[str]:
-    """Print what is new in a verdict, and return all that it says."""
+def tell(console: Voice, verdict: Mapping[str, Any], printed: set[str]) -> set[str]:
+    """Print the parts of a verdict that are new, and return all of its lines."""
     lines = {str(verdict["state"]), *verdict["reasons"]}
-    if verdict["state"] not in said:
+    if verdict["state"] not in printed:
         decision, state = str(verdict["decision"]), str(verdict["state"]).replace("_", " ")
-        voice.say(decision if decision == state else f"{decision} ({state})")
+        console.say(decision if decision == state else f"{decision} ({state})")
     for reason in verdict["reasons"]:
-        if reason not in said:
-            voice.item(reason)
+        if reason not in printed:
+            console.item(reason)
     return lines
 
 
-def meaning_of(verdict: Mapping[str, Any], settings: argparse.Namespace) -> int:
+def meaning_of(verdict: Mapping[str, Any], args: argparse.Namespace) -> int:
     """Return the exit status of a verdict."""
     decision = verdict["decision"]
-    if decision == "deployed" or (decision == "approved" and settings.wait_for == "approved"):
+    if decision == "deployed" or (decision == "approved" and args.wait_for == "approved"):
         return YES
     if verdict["done"]:
         return NO
-    return NO if decision == "blocked" and not settings.through_blocks else PENDING
+    return NO if decision == "blocked" and not args.through_blocks else PENDING
 
 
-def standing(portal: Portal, number: int, settings: argparse.Namespace) -> int:
-    """Say how a request stands; having asked is a yes unless the answer is a no already."""
-    verdict = portal.get(f"change-requests/{number}/verdict/")
-    portal.voice.result.update(verdict)
-    tell(portal.voice, verdict, set())
-    return NO if meaning_of(verdict, settings) == NO else YES
+def standing(client: Portal, number: int, args: argparse.Namespace) -> int:
+    """Print the current verdict. Succeeds unless the request has already failed."""
+    verdict = client.get(f"change-requests/{number}/verdict/")
+    client.voice.result.update(verdict)
+    tell(client.voice, verdict, set())
+    return NO if meaning_of(verdict, args) == NO else YES
 
 
 # ── commands.py ───────────────────────────────────────────────────────────────────────────────────
 # The subcommands. Each docstring is also the help text of its command.
 
 
-def do_register(portal: Portal, settings: argparse.Namespace) -> int:
-    """Tell the portal what was built, by digest."""
-    made = register(portal, settings.what, settings)
-    portal.voice.result = made
-    if settings.report:
-        portal.voice.result["evidence"] = send_reports(portal, made, settings.report, settings)
+def do_register(client: Portal, args: argparse.Namespace) -> int:
+    """Register an artifact by its digest."""
+    artifact_version = register(client, args.reference, args)
+    client.voice.result = artifact_version
+    if args.report:
+        client.voice.result["evidence"] = send_reports(client, artifact_version, args.report, args)
     return YES
 
 
-def do_report(portal: Portal, settings: argparse.Namespace) -> int:
-    """Send reports about something that was registered: tests, coverage, scans, metrics."""
-    version = version_of(settings)
-    items = registered(portal, version, [settings.artifact] if settings.artifact else [])
+def do_report(client: Portal, args: argparse.Namespace) -> int:
+    """Upload reports for a registered artifact: tests, coverage, scans or metrics."""
+    version = version_of(args)
+    items = registered(client, version, [args.artifact] if args.artifact else [])
     if len(items) > 1:
         names = ", ".join(item["artifact"] for item in items)
         raise Stop(
             WRONG_USE,
-            f"What is it about? The version {version} has {names}: name one with --artifact.",
+            f"Version {version} has several artifacts: {names}. Select one with --artifact.",
         )
-    portal.voice.result["evidence"] = send_reports(portal, items[0], settings.files, settings)
+    client.voice.result["evidence"] = send_reports(client, items[0], args.files, args)
     return YES
 
 
-def do_release(portal: Portal, settings: argparse.Namespace) -> int:
-    """Seal what is registered under the version as a release."""
-    version = version_of(settings)
-    notes = read_text(settings.notes_file) if settings.notes_file else ""
-    portal.voice.result = seal(
-        portal, version, registered(portal, version, settings.artifact), notes
-    )
+def do_release(client: Portal, args: argparse.Namespace) -> int:
+    """Create a release from the artifacts registered with this version."""
+    version = version_of(args)
+    notes = read_text(args.notes_file) if args.notes_file else ""
+    client.voice.result = seal(client, version, registered(client, version, args.artifact), notes)
     return YES
 
 
-def do_request(portal: Portal, settings: argparse.Namespace) -> int:
-    """Ask for a release to be put on an environment."""
-    settings.version_there = version_of(settings)
-    return after_asking(portal, ask_for(portal, settings.version_there, settings), settings)
+def do_request(client: Portal, args: argparse.Namespace) -> int:
+    """Submit a change request to deploy a release to an environment."""
+    args.release_version = version_of(args)
+    return after_asking(client, ask_for(client, args.release_version, args), args)
 
 
-def after_asking(portal: Portal, number: int, settings: argparse.Namespace) -> int:
-    """Hand the number on, and wait in the way that was chosen."""
-    hand_on(portal, number, settings)
-    if settings.hold:
-        leave_on_hold(portal, number, settings)
-    return follow(portal, number, settings) if settings.wait else standing(portal, number, settings)
+def after_asking(client: Portal, number: int, args: argparse.Namespace) -> int:
+    """Export the change request, then wait for it or report its status."""
+    hand_on(client, number, args)
+    if args.hold:
+        leave_on_hold(client, number, args)
+    return follow(client, number, args) if args.wait else standing(client, number, args)
 
 
-def do_ship(portal: Portal, settings: argparse.Namespace) -> int:
-    """Register, report, release and request in one call."""
-    things: dict[str, list[str]] = {}
-    for flag, value in settings.things or ():
+def do_ship(client: Portal, args: argparse.Namespace) -> int:
+    """Run register, report, release and request in one command."""
+    reports_by_artifact: dict[str, list[str]] = {}
+    for flag, value in args.ordered_options or ():
         if flag == "--artifact":
-            reports = things.setdefault(value, [])
-        elif things:
+            reports = reports_by_artifact.setdefault(value, [])
+        elif reports_by_artifact:
             reports.append(value)
         else:
-            raise Stop(WRONG_USE, "--report comes after the --artifact that it is about.")
-    if not things:
-        raise Stop(WRONG_USE, "Name what to ship: --artifact IMAGE@sha256:…, once for each.")
+            raise Stop(WRONG_USE, "--report must follow the --artifact that it belongs to.")
+    if not reports_by_artifact:
+        raise Stop(
+            WRONG_USE, "No artifact specified. Use --artifact IMAGE@sha256:… for each artifact."
+        )
     items = []
-    for what, reports in things.items():
-        items.append(register(portal, what, settings))
+    for reference, reports in reports_by_artifact.items():
+        items.append(register(client, reference, args))
         if reports:
-            send_reports(portal, items[-1], reports, settings)
-    settings.version_there = version_of(settings)
-    release = seal(portal, settings.version_there, items, "")
-    return after_asking(portal, ask_for(portal, release["id"], settings), settings)
+            send_reports(client, items[-1], reports, args)
+    args.release_version = version_of(args)
+    release = seal(client, args.release_version, items, "")
+    return after_asking(client, ask_for(client, release["id"], args), args)
 
 
-def do_wait(portal: Portal, settings: argparse.Namespace) -> int:
-    """Wait for the verdict about a change request."""
-    named = settings.change_request or os.environ.get("GATEHOUSE_CHANGE_REQUEST")
-    number = number_of(named) if named else find_request(portal, version_of(settings))
-    hand_on(portal, number, settings)
-    return follow(portal, number, settings)
+def do_wait(client: Portal, args: argparse.Namespace) -> int:
+    """Wait for the verdict on a change request."""
+    reference = args.change_request or os.environ.get("GATEHOUSE_CHANGE_REQUEST")
+    number = number_of(reference) if reference else find_request(client, version_of(args))
+    hand_on(client, number, args)
+    return follow(client, number, args)
 
 
-def do_finish(portal: Portal, settings: argparse.Namespace) -> int:
-    """Report how the deployment ended that this run was cleared for."""
-    body = {"run": run_id(settings), "result": settings.result, "comment": settings.comment}
-    if settings.result == "failed" and not settings.comment:
-        body["comment"] = f"See {filled(this_ci().build) or 'the log of the pipeline'}."
-    deployment = portal.post(
-        f"{portal.project}environments/{settings.environment}/gate/result/", body
-    )
-    portal.voice.result = deployment
-    portal.voice.say(f"CR-{deployment['change_request']}: the deployment {deployment['state']}.")
+def do_finish(client: Portal, args: argparse.Namespace) -> int:
+    """Report the result of the deployment that this run was cleared for."""
+    body = {"run": run_id(args), "result": args.result, "comment": args.comment}
+    if args.result == "failed" and not args.comment:
+        body["comment"] = f"See {filled(this_ci().build) or 'the pipeline log'}."
+    deployment = client.post(f"{client.project}environments/{args.environment}/gate/result/", body)
+    client.voice.result = deployment
+    client.voice.say(f"CR-{deployment['change_request']}: the deployment {deployment['state']}.")
     return YES
 
 
-def do_check(portal: Portal, settings: argparse.Namespace) -> int:
+def do_check(client: Portal, args: argparse.Namespace) -> int:
     """Check whether a release would pass the gates, and list freezes and locks; nothing is created."""
-    body = {"release": version_of(settings), "environment": settings.environment}
+    body = {"release": version_of(args), "environment": args.environment}
     try:
-        found = portal.post(f"{portal.project}check/", body)
-    except Stop as stop:
-        if stop.status != NOT_ALLOWED or stop.problem.get("status") != 404:
+        result = client.post(f"{client.project}check/", body)
+    except Stop as error:
+        if error.status != NOT_ALLOWED or error.problem.get("status") != 404:
             raise
-        portal.get(portal.project)  # says so if it is the project that cannot be seen
-        raise Stop(NOT_TOLD, "This portal is too old for check: it has no such call.") from stop
-    portal.voice.result = found
-    portal.voice.say("It would pass." if found["would_pass"] else "It would not pass.")
-    for gate in found.get("gates", ()):
+        client.get(client.project)  # raises if the 404 was for the project
+        raise Stop(
+            NOT_TOLD,
+            "This Gatehouse server does not support the check command. Upgrade the server.",
+        ) from error
+    client.voice.result = result
+    client.voice.say("Dry run passed." if result["would_pass"] else "Dry run failed.")
+    for gate in result.get("gates", ()):
         if gate["outcome"] not in ("pass", "waived"):
-            portal.voice.item(f"{gate['name']}: {gate['detail']} {gate.get('satisfied_by', '')}")
-    for reason in found.get("may_begin", {}).get("reasons", ()):
-        portal.voice.item(f"It could not start now: {reason}")
-    for rule in found.get("rules", ()):
-        people = (
-            ", ".join(person["name"] for person in rule.get("eligible", ())) or "nobody at present"
+            client.voice.item(f"{gate['name']}: {gate['detail']} {gate.get('satisfied_by', '')}")
+    for reason in result.get("may_begin", {}).get("reasons", ()):
+        client.voice.item(f"Cannot start now: {reason}")
+    for rule in result.get("rules", ()):
+        approvers = ", ".join(approver["name"] for approver in rule.get("eligible", ())) or "none"
+        client.voice.item(
+            f"{rule.get('title') or rule['name']}: needs {rule['required']}; eligible approvers: {approvers}."
         )
-        portal.voice.item(
-            f"{rule.get('title') or rule['name']}: needs {rule['required']}; may sign: {people}."
-        )
-    return YES if found["would_pass"] is True else NO
+    return YES if result["would_pass"] is True else NO
 
 
-def do_verify(portal: Portal, settings: argparse.Namespace) -> int:
-    """Ask whether an image or a file is approved for an environment now."""
-    thing = described(settings.what, settings)
-    digest, there = thing["digest"], settings.environment
-    now = portal.get(f"{portal.project}environments/{there}/")
-    portal.voice.result = {"digest": digest, "environment": there, "approved": False}
-    known = portal.get(f"{portal.project}artifact-versions/", digest=digest)["results"]
-    if not known:
-        raise Stop(NO, f"{digest} was never registered in this project.")
-    if any(version["barred"] for version in known):
-        raise Stop(NO, f"{digest} was found to be bad: {portal.url}/bars/ says why.")
-    by = next(
-        (each["change_request"] for each in now["should_run"] if each["digest"] == digest), None
+def do_verify(client: Portal, args: argparse.Namespace) -> int:
+    """Check whether an image or file is currently approved for an environment."""
+    description = described(args.reference, args)
+    digest, environment = description["digest"], args.environment
+    current = client.get(f"{client.project}environments/{environment}/")
+    client.voice.result = {"digest": digest, "environment": environment, "approved": False}
+    versions = client.get(f"{client.project}artifact-versions/", digest=digest)["results"]
+    if not versions:
+        raise Stop(NO, f"{digest} is not registered in this project.")
+    if any(version["barred"] for version in versions):
+        raise Stop(NO, f"{digest} is quarantined. See {client.url}/bars/ for the reason.")
+    number = next(
+        (item["change_request"] for item in current["should_run"] if item["digest"] == digest), None
     )
     reasons = []
-    if by is None:
-        by = find_request_with(portal, there, digest)
-        if by is None:
-            raise Stop(NO, f"Nothing that is approved for {there} has {digest}.")
-        reasons = portal.get(f"change-requests/{by}/clearance/")["reasons"]
-    portal.voice.result.update(approved=not reasons, change_request=by)
-    portal.voice.say(
-        f"CR-{by} {'asks for it and may not begin yet' if reasons else 'approves it'} on {there}."
+    if number is None:
+        number = find_request_with(client, environment, digest)
+        if number is None:
+            raise Stop(NO, f"No approved change request for {environment} contains {digest}.")
+        reasons = client.get(f"change-requests/{number}/clearance/")["reasons"]
+    client.voice.result.update(approved=not reasons, change_request=number)
+    client.voice.say(
+        f"CR-{number} "
+        f"{'contains this digest but is not yet cleared' if reasons else 'approves this digest'} "
+        f"for {environment}."
     )
     for reason in reasons:
-        portal.voice.item(reason)
+        client.voice.item(reason)
     return PENDING if reasons else YES
 
 
-def do_status(portal: Portal, settings: argparse.Namespace) -> int:
-    """Show what runs on an environment and what is on its way there."""
-    place = f"{portal.project}environments/{settings.environment}/"
-    now = portal.get(place)
-    portal.voice.result = now
-    since = f" since {now['since']}, by CR-{now['change_request']}" if now["change_request"] else ""
-    portal.voice.say(f"{settings.environment}: {now['release'] or 'nothing yet'}{since}")
-    reasons = {entry["artifact"]: entry["reason"] for entry in now.get("verification", ())}
-    for each in now["should_run"]:
-        line = f"{each['artifact']} {each['version']} {each['digest'][:19]}…"
-        portal.voice.item(f"{line} {reasons.get(each['artifact'], '')}".rstrip())
-    for doubt in now["doubts"]:
-        portal.voice.item(doubt)
+def do_status(client: Portal, args: argparse.Namespace) -> int:
+    """Show the release and artifacts deployed to an environment."""
+    path = f"{client.project}environments/{args.environment}/"
+    current = client.get(path)
+    client.voice.result = current
+    since = (
+        f" since {current['since']}, by CR-{current['change_request']}"
+        if current["change_request"]
+        else ""
+    )
+    client.voice.say(f"{args.environment}: {current['release'] or 'nothing deployed'}{since}")
+    reasons = {entry["artifact"]: entry["reason"] for entry in current.get("verification", ())}
+    for item in current["should_run"]:
+        line = f"{item['artifact']} {item['version']} {item['digest'][:19]}…"
+        client.voice.item(f"{line} {reasons.get(item['artifact'], '')}".rstrip())
+    for warning in current["doubts"]:
+        client.voice.item(warning)
     return YES
 
 
-def do_withdraw(portal: Portal, settings: argparse.Namespace) -> int:
-    """Take back a change request that has not begun."""
-    number = number_of(settings.change_request)
-    body = {"comment": settings.comment} if settings.comment else {}
-    portal.voice.result = portal.post(f"change-requests/{number}/withdraw/", body)
-    portal.voice.say(f"CR-{number} is withdrawn.")
+def do_withdraw(client: Portal, args: argparse.Namespace) -> int:
+    """Withdraw a change request that has not started deploying."""
+    number = number_of(args.change_request)
+    body = {"comment": args.comment} if args.comment else {}
+    client.voice.result = client.post(f"change-requests/{number}/withdraw/", body)
+    client.voice.say(f"CR-{number} was withdrawn.")
     return YES
 
 
-def do_doctor(portal: Portal, settings: argparse.Namespace) -> int:
-    """Say what works from here: address, clock, CI, history, token, project."""
-    say, checkout = portal.voice.say, Checkout()
-    say(f"Portal: {portal.url}")
-    answer = fetch("GET", f"{portal.url}/livez", ca_file=portal.ca_file)
-    if answer.status != 200:
-        raise Stop(NOT_TOLD, f"{portal.url} answered {answer.status}, not as Gatehouse does.")
-    if skew := clock_skew(answer.headers.get("date")):
-        say(f"Clock: {skew:.0f} seconds away from the portal's; identity tokens may be refused.")
+def do_doctor(client: Portal, args: argparse.Namespace) -> int:
+    """Check the connection, clock, CI system, Git history, token and project."""
+    info, checkout = client.voice.say, Checkout()
+    info(f"Server: {client.url}")
+    response = fetch("GET", f"{client.url}/livez", ca_file=client.ca_file)
+    if response.status != 200:
+        raise Stop(
+            NOT_TOLD,
+            f"{client.url} returned HTTP {response.status}. Check that it is a Gatehouse server.",
+        )
+    if skew := clock_skew(response.headers.get("date")):
+        info(
+            f"Clock: differs from the server by {skew:.0f} seconds. Identity tokens may be rejected."
+        )
     ci = this_ci()
-    say(f"CI: {ci.name}")
-    say(f"Commit: {checkout.commit or checkout.why_not}")
+    info(f"CI: {ci.name}")
+    info(f"Commit: {checkout.commit or checkout.why_not}")
     if checkout.commit and checkout.git("rev-parse", "--is-shallow-repository") == "true":
-        say("History: a shallow clone. It may hide authors; fetch all of it.")
-    me = portal.get("me/")
+        info("History: shallow clone. Fetch the full history so that all authors are found.")
+    me = client.get("me/")
     token = me.get("token") or {}
-    portal.voice.result = {"me": me, "ci": ci.name}
-    say(
+    client.voice.result = {"me": me, "ci": ci.name}
+    info(
         f"Account: {me['username']}, {', '.join(token.get('scopes', ()))}, until {token.get('expires_at')}"
     )
-    environments = [each["name"] for each in portal.pages(f"{portal.project}environments/")]
-    say(f"Project: {settings.project}, with {', '.join(environments) or 'no environments'}")
+    environments = [item["name"] for item in client.pages(f"{client.project}environments/")]
+    info(f"Project: {args.project}, with {', '.join(environments) or 'no environments'}")
     return YES
 
 
 def clock_skew(date: str | None) -> float:
-    """Return how many seconds the clocks differ, if it is worth telling."""
+    """Return the clock difference in seconds, or 0 if it is negligible."""
     from email.utils import parsedate_to_datetime
 
     if not date:
@@ -1668,24 +1754,26 @@ def clock_skew(date: str | None) -> float:
 VERSION = "0.3.0"
 
 
-def parsed(words: Sequence[str] | None) -> argparse.Namespace:
-    """Return what the command line says; what it leaves out is empty."""
+def parsed(argv: Sequence[str] | None) -> argparse.Namespace:
+    """Parse the command line. Omitted options become empty strings."""
     parser = argparse.ArgumentParser(
         prog="gatehouse", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--version", action="version", version=f"gatehouse {VERSION}")
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
-    every = for_every_command()
-    for name, (action, add_words) in COMMANDS.items():
-        description = action.__doc__
-        one = commands.add_parser(name, parents=[every], help=description, description=description)
-        if add_words:
-            add_words(one)
-    settings = parser.parse_args(words)
-    for name, value in vars(settings).items():
+    common = for_every_command()
+    for name, (handler, add_arguments) in COMMANDS.items():
+        description = handler.__doc__
+        subparser = commands.add_parser(
+            name, parents=[common], help=description, description=description
+        )
+        if add_arguments:
+            add_arguments(subparser)
+    args = parser.parse_args(argv)
+    for name, value in vars(args).items():
         if value is None:
-            setattr(settings, name, "")
-    return settings
+            setattr(args, name, "")
+    return args
 
 
 COMMANDS: dict[str, tuple[Callable[[Portal, argparse.Namespace], int], Any]] = {
@@ -1702,26 +1790,26 @@ COMMANDS: dict[str, tuple[Callable[[Portal, argparse.Namespace], int], Any]] = {
     "withdraw": (do_withdraw, of_withdraw),
     "doctor": (do_doctor, None),
 }
-"""What each command does, and the words it takes."""
+"""The handler of each command, and the function that adds its arguments."""
 
 
-def main(words: Sequence[str] | None = None) -> int:
-    """Do what the command line says and return the exit status."""
-    settings = parsed(words)
-    voice = Voice(as_json=settings.output == "json", quiet=settings.quiet)
+def main(argv: Sequence[str] | None = None) -> int:
+    """Run the command and return its exit code."""
+    args = parsed(argv)
+    console = Voice(as_json=args.output == "json", quiet=args.quiet)
     try:
-        return voice.end(COMMANDS[settings.command][0](Portal(settings, voice), settings))
-    except Stop as stop:
-        voice.warn(stop.sentence)
-        voice.result = {**voice.result, "detail": stop.sentence, **stop.problem}
-        return voice.end(stop.status)
+        return console.end(COMMANDS[args.command][0](Portal(args, console), args))
+    except Stop as failure:
+        console.warn(failure.sentence)
+        console.result = {**console.result, "detail": failure.sentence, **failure.problem}
+        return console.end(failure.status)
     except KeyboardInterrupt:
-        voice.warn("Stopped.")
-        return voice.end(NOT_TOLD)
+        console.warn("Interrupted.")
+        return console.end(NOT_TOLD)
     except (OSError, LookupError, TypeError, ValueError) as error:
-        # An answer of another shape, a full disk: whatever it is, it is no yes.
-        voice.warn(f"Could not tell: {type(error).__name__}: {error}")
-        return voice.end(NOT_TOLD)
+        # An unexpected response or a full disk must never be reported as success.
+        console.warn(f"Unexpected error: {type(error).__name__}: {error}")
+        return console.end(NOT_TOLD)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Where pipelines fetch the client."""
+"""Routes for downloading the CLI."""
 
 from django.urls import URLPattern, URLResolver, path
 

@@ -1,4 +1,4 @@
-"""The client as a pipeline fetches it: the same file for everybody, without an account."""
+"""Serve the CLI and its checksum without authentication."""
 
 import hashlib
 from functools import cache
@@ -19,7 +19,7 @@ def _client() -> tuple[bytes, str]:
 
 @require_safe
 def program(_request: HttpRequest) -> HttpResponse:
-    """Answer with the client's source."""
+    """Return the CLI script."""
     content, digest = _client()
     headers = {"ETag": f'"{digest}"', "Cache-Control": "no-cache"}
     return HttpResponse(content, content_type="text/x-python; charset=utf-8", headers=headers)
@@ -27,7 +27,7 @@ def program(_request: HttpRequest) -> HttpResponse:
 
 @require_safe
 def checksum(_request: HttpRequest) -> HttpResponse:
-    """Answer with its SHA-256, as ``sha256sum --check`` reads it."""
+    """Return the script's SHA-256 in the format of ``sha256sum --check``."""
     content = f"{_client()[1]}  gatehouse\n"
     headers = {"Cache-Control": "no-cache"}
     return HttpResponse(content, content_type="text/plain; charset=utf-8", headers=headers)

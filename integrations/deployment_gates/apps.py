@@ -1,4 +1,4 @@
-"""Gates inside CI systems: their jobs wait until a change request may begin."""
+"""CI gates, which make deployment jobs wait until a change request is cleared."""
 
 from django.apps import AppConfig
 
@@ -6,4 +6,4 @@ from django.apps import AppConfig
 class DeploymentGatesConfig(AppConfig):
     name = "integrations.deployment_gates"
     label = "deployment_gates"
-    verbose_name = "Gates in CI systems"
+    verbose_name = "CI gates"

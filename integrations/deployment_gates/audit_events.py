@@ -1,18 +1,18 @@
-"""What happens at the gates inside CI systems."""
+"""Audit events for CI gates."""
 
 from audit.names import EventName
 
 
 class GateEvent(EventName):
-    """Events of connections and of the questions that come through them."""
+    """Changes to CI connections, and gate decisions."""
 
     CONNECTED = "deployment_gates.connected", "{actor} connected {system} at {place} to {project}."
     DISCONNECTED = "deployment_gates.disconnected", "{actor} disconnected {place} from {project}."
     OPENED = (
         "deployment_gates.opened",
-        "{system} may run its deployment to {environment}: {object} lets it.",
+        "{system} was cleared to deploy {object} to {environment}.",
     )
     REFUSED = (
         "deployment_gates.refused",
-        "{system} may not run its deployment to {environment}: {why}",
+        "{system} was denied deployment to {environment}: {why}",
     )

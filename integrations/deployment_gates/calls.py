@@ -1,4 +1,4 @@
-"""Whether a call comes from the system that somebody connected, and is answered there and nowhere else."""
+"""Verify the signature and callback URL of a CI system's webhook."""
 
 import hmac
 from urllib.parse import urlsplit
@@ -11,34 +11,26 @@ from integrations.deployment_gates.secrets import verification_ref
 
 
 def signature_of(connection: GateConnection, body: bytes, algorithm: str) -> str:
-    """Return the HMAC in hexadecimal that the bytes have under the connection's secret.
+    """Return the hexadecimal HMAC of the body under the connection's secret.
 
     Raises:
-        CallRefused: the secret cannot be read.
+        WebhookRejected: the secret cannot be read.
     """
     try:
         secret = read_secret(verification_ref(connection))
     except SecretUnreadable as error:
-        raise CallRefused("The secret of this gate cannot be read here.") from error
+        raise CallRefused("Gatehouse cannot read the webhook secret of this connection.") from error
     return hmac.digest(secret.encode(), body, algorithm).hex()
 
 
-def check_signature(wanted: str, given: str, header: str) -> None:
-    """Let a call in that is signed as it should be.
-
-    Raises:
-        CallRefused: it is not.
-    """
-    if not hmac.compare_digest(wanted.encode(), given.encode()):
-        raise CallRefused(f"The signature in {header} is not that of this body.")
+def check_signature(expected: str, actual: str, header: str) -> None:
+    """Raise ``WebhookRejected`` unless the signatures match."""
+    if not hmac.compare_digest(expected.encode(), actual.encode()):
+        raise CallRefused(f"The signature in {header} does not match the request body.")
 
 
-def check_address(connection: GateConnection, where: str) -> None:
-    """Let an answer go to the API that somebody connected, whatever a payload says.
-
-    Raises:
-        CallRefused: it is wanted elsewhere.
-    """
-    ours, asked = urlsplit(connection.url), urlsplit(where)
-    if (ours.scheme, ours.netloc) != (asked.scheme, asked.netloc):
-        raise CallRefused(f"The answer is wanted elsewhere than at {connection.url}.")
+def check_address(connection: GateConnection, url: str) -> None:
+    """Raise ``WebhookRejected`` unless the callback URL is on the connection's API host."""
+    configured, requested = urlsplit(connection.url), urlsplit(url)
+    if (configured.scheme, configured.netloc) != (requested.scheme, requested.netloc):
+        raise CallRefused(f"The callback URL must be on {connection.url}.")

@@ -10,27 +10,27 @@ from releases.models import ChangeRequest
 MIN_ABBREVIATION: Final = 7
 
 
-def describe_commit_mismatch(question: GateRequest, request: ChangeRequest) -> str:
+def describe_commit_mismatch(gate_request: GateRequest, request: ChangeRequest) -> str:
     """Return why the run's commit does not belong to the request; empty if it does.
 
     A run in a repository that built nothing in the release, such as a GitOps repository, has no commit to
     compare. If either repository is unknown, the commits are compared.
     """
-    if not question.commit:
+    if not gate_request.commit:
         return ""
-    repository = _normalize(question.repository)
+    repository = _normalize(gate_request.repository)
     sources = request.release.artifact_versions.exclude(commit="")
     commits = {
         commit
         for commit, source in sources.values_list("commit", "repository")
         if not repository or _normalize(source) in {"", repository}
     }
-    if not commits or any(_is_same_commit(question.commit, commit) for commit in commits):
+    if not commits or any(_is_same_commit(gate_request.commit, commit) for commit in commits):
         return ""
     expected = ", ".join(sorted(commit[:12] for commit in commits))
     hint = "" if repository else " If the run belongs to another repository, send `repository`."
     return (
-        f"This run deploys commit {question.commit[:12]}, but {request.label} was built from {expected}. "
+        f"This run deploys commit {gate_request.commit[:12]}, but {request.label} was built from {expected}. "
         f"Submit a change request for this commit.{hint}"
     )
 

@@ -1,4 +1,4 @@
-"""Answer the gates, from the notifier's process."""
+"""The notifier job that sends gate decisions to CI systems."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -12,27 +12,27 @@ from integrations.deployment_gates.registry import known_systems
 
 
 class Answering:
-    """One CI system that hangs delays no other."""
+    """Processes each connection separately, so that an unresponsive system delays no other."""
 
     name = "deployment gates"
 
     def look(self) -> None:
-        """Do nothing: questions arrive by themselves, or are asked for in turn."""
+        """Do nothing: requests arrive by webhook or are polled in ``run``."""
 
     def due(self) -> Sequence[int]:
-        """Return the connections at which something waits, and those that are to be asked."""
+        """Return the connections that have pending requests or are due for polling."""
         waiting = GateRequest.objects.filter(connection=OuterRef("pk"), state=GateState.WAITING)
-        asked = [name for name, system in known_systems().items() if system.asks]
-        to_ask = Q(system__in=asked) & (
+        polled_systems = [name for name, system in known_systems().items() if system.asks]
+        is_poll_due = Q(system__in=polled_systems) & (
             Q(looked_at=None) | Q(looked_at__lte=timezone.now() - ASKS_EVERY)
         )
         rows = GateConnection.objects.filter(
             GateConnection.free(), GateConnection.rested(), ended_at=None
         )
-        return list(rows.filter(Exists(waiting) | to_ask).values_list("pk", flat=True))
+        return list(rows.filter(Exists(waiting) | is_poll_due).values_list("pk", flat=True))
 
     def run(self, pk: int, *, worker: str) -> None:
-        """Answer what can be answered."""
+        """Process one connection."""
         serve(pk)
 
 

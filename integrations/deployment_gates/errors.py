@@ -1,13 +1,13 @@
-"""What the gates refuse."""
+"""Errors raised by CI gates."""
 
 from catalog.errors import NotFound, NotPermitted
 
 
 class CallRefused(NotPermitted):
-    """A call is not signed as it should be, or says nothing that can be read."""
+    """A webhook has an invalid signature or body."""
 
     code = "call_refused"
 
 
 class UnknownGate(NotFound):
-    """Nothing is connected at this address."""
+    """No CI system is connected at this URL."""

@@ -1,4 +1,4 @@
-"""What somebody fills in to connect a CI system."""
+"""The form for connecting a CI system."""
 
 from collections.abc import Iterable
 from typing import Any
@@ -10,48 +10,51 @@ from integrations.deployment_gates.registry import known_systems
 
 
 class ConnectForm(forms.Form):
-    """One system; what it needs, the action says."""
+    """Connection settings. The action checks which fields the chosen system requires."""
 
-    system = forms.ChoiceField(label="System")
+    system = forms.ChoiceField(label="CI system")
     url = forms.CharField(
-        label="Address of its API",
+        label="API URL",
         max_length=300,
         required=False,
-        help_text="https://api.github.com, https://gitlab.example.com, https://circleci.com, https://app.terraform.io",
+        help_text=(
+            "https://api.github.com, https://gitlab.example.com, https://circleci.com, "
+            "https://app.terraform.io"
+        ),
     )
     account = forms.CharField(
         label="App or project",
         max_length=200,
         required=False,
-        help_text="The GitHub App's number, or the path of the GitLab project.",
+        help_text="The GitHub App ID, or the GitLab project path.",
     )
     environment = forms.ChoiceField(
         required=False,
-        help_text="Terraform: to which the runs of its workspaces deploy.",
+        help_text="Terraform only: the environment that its workspaces deploy to.",
     )
     secret = forms.CharField(
-        label="Secret of its calls",
+        label="Webhook secret",
         max_length=100,
         required=False,
-        help_text="GitHub, Terraform: name of its file in GATE_SECRETS_DIR.",
+        help_text="GitHub and Terraform only: the name of the file in GATE_SECRETS_DIR.",
     )
     credentials = forms.CharField(
-        label="What answers it",
+        label="API credentials",
         max_length=100,
         required=False,
-        help_text="Private key or token: name of its file in NOTIFICATION_SECRETS_DIR.",
+        help_text="The name of the file in NOTIFICATION_SECRETS_DIR that contains the private key or token.",
     )
 
     def __init__(self, data: Any, *, environments: Iterable[Environment]) -> None:
         super().__init__(data)
         choices = {
-            "system": [(name, each.title) for name, each in known_systems().items()],
+            "system": [(name, system.title) for name, system in known_systems().items()],
             "environment": [
-                ("", "Named by the system"),
-                *((one.name, one.name) for one in environments),
+                ("", "Sent by the CI system"),
+                *((environment.name, environment.name) for environment in environments),
             ],
         }
-        for name, offered in choices.items():
+        for name, options in choices.items():
             field = self.fields[name]
             if isinstance(field, forms.ChoiceField):
-                field.choices = offered
+                field.choices = options

@@ -24,9 +24,9 @@ from releases.rows import address_of
 from releases.states import BEGUN, GRANTED, OPEN, ChangeRequestState
 
 
-def evaluate_due_requests(question: GateRequest) -> None:
-    """Update the request and its competitors if no worker has yet. Call outside a transaction."""
-    request = standing_of(question).request
+def evaluate_due_requests(gate_request: GateRequest) -> None:
+    """Re-evaluate the request and its competitors if overdue. Call outside a transaction."""
+    request = standing_of(gate_request).request
     if request is None:
         return
     due = ChangeRequest.objects.filter(
@@ -38,23 +38,25 @@ def evaluate_due_requests(question: GateRequest) -> None:
         reevaluate(number, by=the_portal())
 
 
-def decide(question: GateRequest) -> Match:
-    """Decide in the caller's transaction. A yes starts the deployment and reserves the approval."""
-    match = standing_of(question)
+def decide(gate_request: GateRequest) -> Match:
+    """Decide in the caller's transaction. Approving starts the deployment and claims the approval."""
+    match = standing_of(gate_request)
     request = lock_for_start(match.request.pk) if match.request and match.needs_clearance else None
     if request is not None:
-        question.change_request = request
-        match = standing_of(question)  # another run may have taken it while we waited for the lock
+        gate_request.change_request = request
+        match = standing_of(
+            gate_request
+        )  # another run may have taken it while we waited for the lock
         if match.needs_clearance:
-            match = _clear(question, request) if match.request == request else Match(match.text)
-    if question.state == GateState.WAITING:
-        question.change_request = match.request
-        question.save(update_fields=["change_request", "has_claimed"])
+            match = _clear(gate_request, request) if match.request == request else Match(match.text)
+    if gate_request.state == GateState.WAITING:
+        gate_request.change_request = match.request
+        gate_request.save(update_fields=["change_request", "has_claimed"])
     return match
 
 
-def _clear(question: GateRequest, request: ChangeRequest) -> Match:
-    clearance = check_clearance(request, is_retry=question.has_claimed)
+def _clear(gate_request: GateRequest, request: ChangeRequest) -> Match:
+    clearance = check_clearance(request, is_retry=gate_request.has_claimed)
     if request.state == ChangeRequestState.QUEUED:
         unverified = models_about_to_go(request.pk).exclude(confirmed_at__gt=timezone.now() - FRESH)
         if clearance.granted and unverified.exists():
@@ -69,44 +71,46 @@ def _clear(question: GateRequest, request: ChangeRequest) -> Match:
         if clearance.is_final:
             return Match(text, request, yes=False, logged=clearance.reasons[-1])
         return Match(f"{request.label}: {text}", request)
-    if not question.has_claimed:
-        question.has_claimed = True
-        assign_to_run(request, question.asked_by)
-    return Match(f"{request.label} is approved and may begin.", request, yes=True)
+    if not gate_request.has_claimed:
+        gate_request.has_claimed = True
+        assign_to_run(request, gate_request.asked_by)
+    return Match(f"{request.label} is approved and cleared to deploy.", request, yes=True)
 
 
-def release_approval(question: GateRequest) -> None:
-    """Free the approval that ``decide`` reserved, because the CI system did not let the job run."""
-    if not question.has_claimed or question.change_request_id is None:
+def release_approval(gate_request: GateRequest) -> None:
+    """Release the claimed approval, because the CI system did not let the job run."""
+    if not gate_request.has_claimed or gate_request.change_request_id is None:
         return
-    question.has_claimed = False
-    question.save(update_fields=["has_claimed"])
-    request = lock_change_request(question.change_request_id)
+    gate_request.has_claimed = False
+    gate_request.save(update_fields=["has_claimed"])
+    request = lock_change_request(gate_request.change_request_id)
     if not GateRequest.objects.filter(change_request=request, has_claimed=True).exists():
         unassign_run(request)
 
 
-def keep(request: GateRequest, standing: Match, text: str) -> None:
-    """Write down what the system was told, and on whose strength."""
-    request.change_request = standing.request
-    request.end(GateState.APPROVED if standing.yes else GateState.REJECTED, text)
-    if standing.yes and standing.request is None:
-        return  # nothing is deployed by it, so nothing was decided
-    subject: ChangeRequest | GateConnection = standing.request or request.connection
+def keep(request: GateRequest, match: Match, text: str) -> None:
+    """Store the decision sent to the CI system and link the change request it was based on."""
+    request.change_request = match.request
+    request.end(GateState.APPROVED if match.yes else GateState.REJECTED, text)
+    if match.yes and match.request is None:
+        return  # the run deploys nothing, so there is no decision to audit
+    subject: ChangeRequest | GateConnection = match.request or request.connection
     facts: dict[str, Any] = {
         "system": known_systems()[request.connection.system].title,
         "environment": request.named,
         "link": request.link,
     }
-    if standing.yes:
+    if match.yes:
         record(GateEvent.OPENED, subject=subject, by=the_portal(), **facts)
         return
-    why = standing.logged or standing.text
-    record(GateEvent.REFUSED, subject=subject, by=the_portal(), outcome="denied", why=why, **facts)
+    reason = match.logged or match.text
+    record(
+        GateEvent.REFUSED, subject=subject, by=the_portal(), outcome="denied", why=reason, **facts
+    )
 
 
-def text_of(standing: Match) -> str:
-    """Return the sentence with the page that it leads to."""
-    if standing.request is None:
-        return standing.text
-    return f"{standing.text} {page(address_of(standing.request.number))}"
+def text_of(match: Match) -> str:
+    """Return the decision's message followed by the change request's URL."""
+    if match.request is None:
+        return match.text
+    return f"{match.text} {page(address_of(match.request.number))}"

@@ -1,7 +1,7 @@
-"""A token that a system lends us to answer one question: sealed under the portal's own key until then.
+"""Encrypt the one-time callback token of a gate request until the decision is sent.
 
-The web takes it and the notifier uses it; both hold ``PRIVACY_KEY``. It is bound to its question, so that it
-opens nothing in another one's place.
+The web process stores the token and the notifier uses it; both have ``PRIVACY_KEY``. The ciphertext
+is bound to its request and cannot be decrypted for another one.
 """
 
 import secrets
@@ -19,26 +19,28 @@ _NONCE: Final = 12
 
 
 def sealed(token: str, connection: GateConnection, external_id: str) -> str:
-    """Return the token as it may be kept with that question."""
+    """Encrypt the token for storage with its gate request."""
     owner = _owner(connection, external_id)
     key, wrapped = new_wrapped_key(owner)
     nonce = secrets.token_bytes(_NONCE)
     parts = (wrapped, nonce, key.cipher.encrypt(nonce, token.encode(), owner.encode()))
-    return " ".join(b64encode(each).decode() for each in parts)
+    return " ".join(b64encode(part).decode() for part in parts)
 
 
 def token_of(request: GateRequest) -> str:
-    """Return what answers the question.
+    """Decrypt the request's callback token.
 
     Raises:
-        Away: the portal's key was changed since.
+        TransientError: ``PRIVACY_KEY`` has changed since the token was stored.
     """
     owner = _owner(request.connection, request.external_id)
     try:
-        wrapped, nonce, closed = (b64decode(each) for each in request.lent.split())
-        return unwrap(owner, wrapped).cipher.decrypt(nonce, closed, owner.encode()).decode()
+        wrapped, nonce, ciphertext = (b64decode(part) for part in request.lent.split())
+        return unwrap(owner, wrapped).cipher.decrypt(nonce, ciphertext, owner.encode()).decode()
     except (WrongPrivacyKey, InvalidTag, ValueError) as error:
-        raise Away("The portal's key does not open what answers this question.") from error
+        raise Away(
+            "Cannot decrypt the callback token of this gate request. PRIVACY_KEY may have changed."
+        ) from error
 
 
 def _owner(connection: GateConnection, external_id: str) -> str:

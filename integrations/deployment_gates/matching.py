@@ -1,4 +1,4 @@
-"""To which change request a question belongs. It is never guessed: two that fit are none."""
+"""Match a gate request to its change request. An ambiguous match counts as no match."""
 
 from dataclasses import dataclass
 
@@ -13,14 +13,14 @@ from releases.states import BEGUN, FINAL, GRANTED, ChangeRequestState
 
 @dataclass(frozen=True)
 class Match:
-    """How a question stands.
+    """The matched change request and the current decision.
 
     Attributes:
-        request: the change request that it belongs to, if exactly one fits.
-        yes: the answer; None while there is none.
-        text: for whoever waits at the CI system.
-        needs_clearance: the request is approved and fits the run; the clearance check decides.
-        logged: for the audit log, if ``text`` may quote what a user wrote.
+        request: the change request, if exactly one matches.
+        approved: the decision; None while it is pending.
+        text: the message shown in the CI system.
+        needs_clearance: the request is approved and matches the run; the clearance check decides.
+        audit_text: used in the audit log if ``text`` may quote user input.
     """
 
     text: str
@@ -30,71 +30,73 @@ class Match:
     logged: str = ""
 
 
-def standing_of(question: GateRequest) -> Match:
+def standing_of(gate_request: GateRequest) -> Match:
     """Find the change request. This reads stored state only, so it never clears a deployment."""
-    if question.needless:
-        return Match(question.needless, yes=True)
-    if question.environment is None:
+    if gate_request.needless:
+        return Match(gate_request.needless, yes=True)
+    if gate_request.environment is None:
         return Match(
-            f"Gatehouse knows no environment {question.named} in this project. Name yours alike.",
+            f"This project has no environment named {gate_request.named}. Use the same name in "
+            "the CI system and in Gatehouse.",
         )
-    fitting = list(_fitting(question)[:5])
-    if len(fitting) > 1:
-        names = in_words([each.label for each in fitting])
-        return Match(f"{names} fit, and Gatehouse does not guess. Let the pipeline name one.")
-    if not fitting and question.change_request:
-        return _of(question, question.change_request)  # it has ended since
-    if not fitting:
-        return Match(_nothing_fits(question))
-    return _of(question, fitting[0])
+    candidates = list(_fitting(gate_request)[:5])
+    if len(candidates) > 1:
+        names = in_words([candidate.label for candidate in candidates])
+        return Match(f"Several change requests match: {names}. Specify one in the pipeline.")
+    if not candidates and gate_request.change_request:
+        return _of(gate_request, gate_request.change_request)  # it has ended in the meantime
+    if not candidates:
+        return Match(_nothing_fits(gate_request))
+    return _of(gate_request, candidates[0])
 
 
-def _fitting(question: GateRequest) -> QuerySet[ChangeRequest]:
+def _fitting(gate_request: GateRequest) -> QuerySet[ChangeRequest]:
     related = ChangeRequest.objects.select_related("project", "environment", "release")
-    if question.has_claimed and question.change_request_id:
-        return related.filter(pk=question.change_request_id)
-    here = related.filter(environment=question.environment)
-    if question.asked_for:
-        return here.filter(pk=question.asked_for)
-    if not question.commit:
-        return here.none()
-    # One that has ended answers nothing new: an approval is used once.
+    if gate_request.has_claimed and gate_request.change_request_id:
+        return related.filter(pk=gate_request.change_request_id)
+    in_environment = related.filter(environment=gate_request.environment)
+    if gate_request.asked_for:
+        return in_environment.filter(pk=gate_request.asked_for)
+    if not gate_request.commit:
+        return in_environment.none()
+    # Ended requests never match, because an approval can be used only once.
     return (
-        here.exclude(state__in=FINAL)
-        .filter(release__artifact_versions__commit=question.commit)
+        in_environment.exclude(state__in=FINAL)
+        .filter(release__artifact_versions__commit=gate_request.commit)
         .distinct()
         .order_by("-number")
     )
 
 
-def _nothing_fits(question: GateRequest) -> str:
-    if question.asked_for:
-        return f"There is no CR-{question.asked_for} for {question.named}."
-    if not question.commit:
-        return "The pipeline names neither a change request nor a commit."
+def _nothing_fits(gate_request: GateRequest) -> str:
+    if gate_request.asked_for:
+        return f"CR-{gate_request.asked_for} does not exist for {gate_request.named}."
+    if not gate_request.commit:
+        return "The pipeline did not specify a change request or a commit."
     return (
-        f"No change request to {question.named} has a release with something built from commit "
-        f"{question.commit[:12]}. Register it, seal a release and ask for one."
+        f"No change request for {gate_request.named} contains an artifact built from commit "
+        f"{gate_request.commit[:12]}. Register the artifact, create a release and submit a change "
+        "request."
     )
 
 
-def _of(question: GateRequest, request: ChangeRequest) -> Match:
+def _of(gate_request: GateRequest, request: ChangeRequest) -> Match:
     state = ChangeRequestState(request.state)
-    if mismatch := describe_commit_mismatch(question, request):
+    if mismatch := describe_commit_mismatch(gate_request, request):
         return Match(mismatch, request, yes=False)
-    if _other_run(question, request):
-        text = f"{request.label} has let another run through. Ask for a new one."
+    if _other_run(gate_request, request):
+        text = f"Another run has already used the approval of {request.label}. Submit a new change request."
         return Match(text, request, yes=False)
-    if state in (*GRANTED, *BEGUN) or (question.has_claimed and request.deployed_at):
+    if state in (*GRANTED, *BEGUN) or (gate_request.has_claimed and request.deployed_at):
         return Match(f"{request.label} is approved.", request, needs_clearance=True)
     if state in FINAL:
-        text = f"{request.label} is {state.label.lower()}. Ask for a new change request."
+        text = f"{request.label} is {state.label.lower()}. Submit a new change request."
         return Match(text, request, yes=False)
-    waits = held_up_by(request) or f"It is {state.label.lower()}."
-    return Match(f"{request.label}: {waits}", request)
+    blockers = held_up_by(request) or f"Status: {state.label.lower()}."
+    return Match(f"{request.label}: {blockers}", request)
 
 
-def _other_run(question: GateRequest, request: ChangeRequest) -> bool:
-    """Return whether its approval was used by another run; the jobs of one run share it."""
-    used = GateRequest.objects.filter(change_request=request, has_claimed=True)
-    return used.exclude(connection=question.connection_id, run=question.run).exists()
+def _other_run(gate_request: GateRequest, request: ChangeRequest) -> bool:
+    """Return whether another run has used the approval. Jobs of the same run share it."""
+    claims = GateRequest.objects.filter(change_request=request, has_claimed=True)
+    return claims.exclude(connection=gate_request.connection_id, run=gate_request.run).exists()

@@ -1,4 +1,4 @@
-"""Connections to CI systems, and each question whether a deployment may run."""
+"""Connections to CI systems, and their requests to deploy."""
 
 from typing import Any, Final
 from uuid import uuid4
@@ -16,25 +16,25 @@ LONGEST_URL: Final = 1000
 
 
 class GateConnectionQuerySet(models.QuerySet["GateConnection"]):
-    """Reads of connections."""
+    """Queries for CI connections."""
 
     def visible_to(self, user: User) -> "GateConnectionQuerySet":
-        """Return those of the projects that one may see."""
+        """Return the connections of projects that the user can view."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
 
 class GateConnection(Lane):
-    """A CI system that asks, or is asked, about the deployments of one project.
+    """A CI system whose deployments for one project wait for Gatehouse.
 
     Attributes:
-        system: a folder in ``systems``.
-        key: the part of the address at which the system calls.
-        url: of its API; answers go there and nowhere else.
-        account: the number of the GitHub App; the path or number of the GitLab project.
-        environment: to which all its questions belong, where the system knows none by name.
-        secret: file in GATE_SECRETS_DIR by which its calls are known.
-        credentials: file in NOTIFICATION_SECRETS_DIR with what answers: a private key, or a token.
-        looked_at: when it was last asked for questions, where we ask.
+        system: the name of a package in ``systems``.
+        key: the unguessable part of the webhook URL.
+        url: the system's API URL. Decisions are sent only to this host.
+        account: the GitHub App ID, or the GitLab project path or ID.
+        environment: applies to all requests, for systems that send no environment name.
+        secret: the file in GATE_SECRETS_DIR that verifies webhooks.
+        credentials: the file in NOTIFICATION_SECRETS_DIR with a private key or API token.
+        looked_at: when the system was last polled.
     """
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="+")
@@ -60,12 +60,12 @@ class GateConnection(Lane):
 
     @property
     def audit_stream(self) -> str:
-        """The stream of its events."""
+        """The audit stream of this connection."""
         return f"gate-connection/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
+        """The reference to this connection in audit events."""
         return {"type": "gate-connection", "id": self.pk, "label": str(self)}
 
     @property
@@ -75,32 +75,32 @@ class GateConnection(Lane):
 
 
 class GateState(models.TextChoices):
-    """What the CI system was told."""
+    """The decision that was sent to the CI system."""
 
     WAITING = "waiting", "Waiting"
     APPROVED = "approved", "Approved"
     REJECTED = "rejected", "Rejected"
-    EXPIRED = "expired", "Ran out"
+    EXPIRED = "expired", "Expired"
 
 
 class GateRequest(models.Model):
-    """Whether a deployment may run, asked by one job of one run.
+    """One CI job's request to deploy.
 
     Attributes:
-        external_id: how the system calls the question; asked again, it is the same one.
-        run: what several questions have in common that one change request may answer: one pipeline run.
-        environment: ours; the one that the system names in its own words is ``named``.
-        commit: that is to be deployed.
+        external_id: the CI system's ID for the request; identifies repeated deliveries.
+        run: the pipeline run. All jobs of a run can share one approval.
+        environment: the matching environment; ``named`` is the name that the system sent.
+        commit: the commit to deploy.
         repository: URL of the repository that the commit belongs to, if known.
-        asked_by: the account that called the API; empty if the CI system itself asked.
-        asked_for: the change request that the pipeline itself named.
-        answer: where and how it is answered, as the system's folder keeps it; no secrets.
-        lent: what answers this question alone, sealed (``lent.py``); gone as soon as it is answered or over.
-        needless: why nothing is decided here, where the system asks all the same.
-        change_request: to which it belongs, once exactly one fits.
-        has_claimed: whether that one's approval is this run's, and no other run's.
-        said: what the system was told last, at ``said_at``; ``notes`` counts how often.
-        expires_at: after that the system does not wait any more.
+        asked_by: the account that called the API; empty if the CI system sent the request.
+        asked_for: the change request number that the pipeline specified.
+        answer: system-specific callback details, without secrets.
+        lent: the encrypted callback token; cleared when the request ends.
+        needless: why no change request is needed, if none is.
+        change_request: set once exactly one change request matches.
+        has_claimed: whether this run has claimed the change request's approval.
+        said: the last message sent, at ``said_at``; ``notes`` counts the progress updates.
+        expires_at: when the CI system stops waiting.
     """
 
     connection = models.ForeignKey(GateConnection, models.PROTECT, related_name="requests")
@@ -150,11 +150,11 @@ class GateRequest(models.Model):
         ]
 
     def __str__(self) -> str:
-        return f"question {self.external_id}"
+        return f"gate request {self.external_id}"
 
-    def end(self, state: GateState, said: str) -> None:
-        """Close it; what it lent us goes in the same write."""
-        self.state, self.said, self.answered_at = state, said, timezone.now()
+    def end(self, state: GateState, message: str) -> None:
+        """Set the final state, and clear the callback token in the same write."""
+        self.state, self.said, self.answered_at = state, message, timezone.now()
         self.lent = ""
         self.save(
             update_fields=["change_request", "has_claimed", "state", "said", "answered_at", "lent"]

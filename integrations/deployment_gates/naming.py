@@ -1,4 +1,4 @@
-"""The change request and the commit that a pipeline names."""
+"""Parse change request, commit and repository references sent by pipelines."""
 
 import re
 from typing import Any, Final
@@ -9,21 +9,21 @@ _REPOSITORY: Final = re.compile(r"(.+?)(?:/-/|/commits?/[0-9a-f]{40})")
 _COMMIT: Final = re.compile(r"/([0-9a-f]{40}|[0-9a-f]{64})(?![^/?#])")
 
 
-def number_in(named: Any) -> int | None:
-    """Return the number of ``CR-12``, ``"12"`` or 12; None if it is none."""
-    if isinstance(named, bool) or not isinstance(named, int | str):
+def number_in(reference: Any) -> int | None:
+    """Parse ``CR-12``, ``"12"`` or 12. Return None for anything else."""
+    if isinstance(reference, bool) or not isinstance(reference, int | str):
         return None
-    found = _NAME.fullmatch(str(named).strip())
-    return int(found[1]) if found else None
+    match = _NAME.fullmatch(str(reference).strip())
+    return int(match[1]) if match else None
 
 
 def named_first(message: Any) -> int | None:
-    """Return the number of a change request with which a message begins.
+    """Return the number of the change request that a message starts with.
 
-    Further on it may only be spoken of: "Mend what CR-12 broke".
+    Later mentions are ignored, as in "Fix regression from CR-12".
     """
-    found = _FIRST.match(message) if isinstance(message, str) else None
-    return int(found[1]) if found else None
+    match = _FIRST.match(message) if isinstance(message, str) else None
+    return int(match[1]) if match else None
 
 
 def repository_in(url: Any) -> str:
@@ -32,7 +32,7 @@ def repository_in(url: Any) -> str:
     return match[1] if match else ""
 
 
-def commit_in(address: Any) -> str:
-    """Return the commit to whose page an address leads; empty if it leads to none."""
-    found = _COMMIT.search(address) if isinstance(address, str) else None
-    return found[1] if found else ""
+def commit_in(url: Any) -> str:
+    """Return the SHA in a commit page's URL; empty for any other URL."""
+    match = _COMMIT.search(url) if isinstance(url, str) else None
+    return match[1] if match else ""

@@ -1,4 +1,4 @@
-"""Finds the systems: every folder in ``systems`` is one."""
+"""Discover the CI system adapters in ``systems``."""
 
 from collections.abc import Mapping
 from functools import cache
@@ -10,6 +10,6 @@ from integrations.deployment_gates.system import System
 
 @cache
 def known_systems() -> Mapping[str, System]:
-    """Return them by name."""
-    found = [module.SYSTEM for module in load_subpackage_modules(systems, "system")]
-    return {each.name: each for each in sorted(found, key=lambda each: each.name)}
+    """Return the CI system adapters by name."""
+    adapters = [module.SYSTEM for module in load_subpackage_modules(systems, "system")]
+    return {adapter.name: adapter for adapter in sorted(adapters, key=lambda adapter: adapter.name)}

@@ -22,6 +22,6 @@ def load_credentials(connection: GateConnection) -> str:
     """Return the value of the connection's credentials.
 
     Raises:
-        Away: the secret is missing, or not bound to this project and host.
+        TransientError: the secret is missing, or not bound to this project and host.
     """
     return load_secret(credentials_ref(connection))

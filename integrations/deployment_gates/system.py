@@ -1,4 +1,4 @@
-"""What a CI system's folder says about itself."""
+"""Base class for CI system adapters."""
 
 from abc import ABC
 from collections.abc import Iterable, Mapping
@@ -12,11 +12,11 @@ from integrations.deployment_gates.models import GateConnection, GateRequest
 
 @dataclass(frozen=True)
 class Question:
-    """What a system asks, in our words.
+    """A gate request parsed from a CI system's payload.
 
     Attributes:
-        lent: a token that answers this question and no other.
-        needless: why it needs no change request.
+        callback_token: a token that is valid only for responding to this request.
+        exempt_reason: why the run needs no change request.
     """
 
     external_id: str
@@ -32,18 +32,18 @@ class Question:
 
 
 class System(ABC):
-    """One folder.
+    """Adapts one CI system's deployment gate.
 
     Attributes:
-        name: as the API and the rows have it.
-        title: how people know it.
-        needs: fields of a connection that have to be given.
-        waits_for: how long it waits for an answer.
-        most_notes: how often it may be told how things stand before the answer.
-        heard_every: how soon it has to hear from us again, where it gives up else.
-        last_word: how long before the end it is told no, where a sentence helps more than its own silence.
-        asks: whether we ask it for questions, rather than being called.
-        jobs_ask: whether a job of it asks through our API.
+        name: the key used in the API and the database.
+        title: the display name.
+        required_fields: the connection fields that must be set.
+        timeout: how long the system waits for a decision.
+        max_progress_updates: how many updates the system accepts before the decision.
+        keepalive_interval: how often the system needs an update to keep waiting.
+        reject_before_timeout: how long before the timeout to reject with an explanation.
+        is_polled: whether Gatehouse polls for requests instead of receiving webhooks.
+        jobs_call_api: whether the system's jobs call the gate API themselves.
     """
 
     name: ClassVar[str]
@@ -56,57 +56,60 @@ class System(ABC):
     asks: ClassVar[bool] = False
     jobs_ask: ClassVar[bool] = False
 
-    def check(self, wanted: GateConnection) -> None:
-        """Let a connection be saved, or say what is wrong.
+    def check(self, connection: GateConnection) -> None:
+        """Validate a connection before it is saved.
 
         Raises:
-            InvalidInput: names the field.
+            InvalidInput: a field is missing or not supported.
         """
         for name in ("url", "account", "environment", "secret", "credentials"):
-            if name in self.needs and not getattr(wanted, name):
-                raise InvalidInput.of(name, f"{self.title} needs its {name}.")
-        if wanted.environment and "environment" not in self.needs:
-            raise InvalidInput.of("environment", f"{self.title} names it with every question.")
+            if name in self.needs and not getattr(connection, name):
+                raise InvalidInput.of(name, f"{self.title} requires the field {name}.")
+        if connection.environment and "environment" not in self.needs:
+            raise InvalidInput.of(
+                "environment",
+                f"{self.title} sends the environment with each request. Leave this field empty.",
+            )
 
     def read(
         self, connection: GateConnection, headers: Mapping[str, str], body: bytes
     ) -> Question | None:
-        """Return what a call asks; None if it asks nothing.
+        """Parse a webhook. Return None if it needs no decision.
 
         Raises:
-            CallRefused: it is not signed as it should be, or cannot be read.
+            WebhookRejected: the signature or the body is invalid.
         """
         raise NotImplementedError
 
     def questions(self, connection: GateConnection) -> Iterable[Question]:
-        """Ask the system what waits there, where it does not call by itself.
+        """Fetch the waiting deployments of a polled system.
 
         Raises:
-            Away: it does not answer.
+            TransientError: the system is unavailable.
         """
         return ()
 
     def is_called(self, request: GateRequest) -> bool:
-        """Return whether it is called with the answer, rather than reading it when it asks again."""
+        """Return whether the decision is sent by callback instead of being polled by the job."""
         return True
 
     def note(self, connection: GateConnection, request: GateRequest, text: str) -> None:
-        """Say how things stand, without an answer.
+        """Send a progress update.
 
         Raises:
-            Gone: nothing waits there any more.
-            NotDone: it does not take it.
+            EndpointGone: the job is no longer waiting.
+            IntegrationError: the system did not accept the update.
         """
         raise NotImplementedError
 
     def answer(
         self, connection: GateConnection, request: GateRequest, *, yes: bool, text: str
     ) -> None:
-        """Let the deployment run, or refuse it.
+        """Approve or reject the deployment.
 
         Raises:
-            Gone: nothing waits there any more, and nothing was let through.
-            Refused: the system rejected the call, and the job still waits.
-            Away: the outcome is unknown.
+            EndpointGone: the job is no longer waiting and was not approved.
+            PermanentError: the system rejected the call, and the job is still waiting.
+            TransientError: the outcome is unknown.
         """
         raise NotImplementedError

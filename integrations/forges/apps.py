@@ -1,4 +1,4 @@
-"""Forges: what they tell of the commits between what runs and what would run."""
+"""Git providers, which supply the commits between the deployed and the requested version."""
 
 from django.apps import AppConfig
 
@@ -6,4 +6,4 @@ from django.apps import AppConfig
 class ForgesConfig(AppConfig):
     name = "integrations.forges"
     label = "forges"
-    verbose_name = "Repositories at forges"
+    verbose_name = "Git providers"

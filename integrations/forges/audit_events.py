@@ -1,10 +1,10 @@
-"""What happens to a project's repositories."""
+"""Audit events for repositories."""
 
 from audit.names import EventName
 
 
 class ForgeEvent(EventName):
-    """Events of the repositories that a project names."""
+    """Repositories added to or removed from a project."""
 
-    NAMED = "forges.named", "{actor} named {place} at {forge} as a repository of {project}."
-    FORGOTTEN = "forges.forgotten", "{actor} took {place} from the repositories of {project}."
+    NAMED = "forges.named", "{actor} added the {forge} repository {place} to {project}."
+    FORGOTTEN = "forges.forgotten", "{actor} removed the repository {place} from {project}."

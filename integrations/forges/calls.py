@@ -1,4 +1,4 @@
-"""Ask a forge's interface about one repository, and say in words what it refuses."""
+"""HTTP client for one repository in a Git provider's API."""
 
 import time
 from collections.abc import Mapping
@@ -15,30 +15,30 @@ from common.rate_limits import rate_limit_wait
 from integrations.calling import Away, NotDone
 
 LARGEST: Final = 16 * 1024 * 1024
-"""Bytes of one answer: a comparison comes with the files that changed, wanted or not."""
+"""Comparison responses are large because they always include the changed files."""
 _MOST_MOVES: Final = 3
 _MOVED: Final = frozenset({301, 302, 307, 308})
 _MISSING: Final = frozenset({404, 409, 410, 422})
-"""GitHub answers 409 for an empty repository, and 422 for a commit that it does not have."""
+"""GitHub returns 409 for an empty repository and 422 for an unknown commit."""
 
 
 class Missing(NotDone):
-    """There is no such thing there, or none that may be read."""
+    """The resource does not exist, or is hidden from this token."""
 
 
 class Denied(Away):
-    """It is there, and this token may not read it; another may, tomorrow."""
+    """The token cannot read the resource. Transient, because the token can be replaced."""
 
 
 @dataclass
 class Calls:
-    """Calls to one repository.
+    """Sends API requests for one repository.
 
     Attributes:
-        forge: how people know it.
-        home: the repository's address in the interface; every path is below it.
-        headers: with the token, if there is one.
-        has_moved: whether the forge sent us on, since the repository has another address now.
+        provider_title: the Git provider's display name.
+        base_url: the repository's API URL, to which all paths are relative.
+        headers: includes the token, if there is one.
+        has_moved: whether the provider redirected a request because the repository moved.
     """
 
     forge: str
@@ -46,68 +46,73 @@ class Calls:
     headers: Mapping[str, str]
     has_moved: bool = field(default=False, init=False)
 
-    def get(self, path: str = "", **asked: str | int) -> Any:
-        """Return the JSON of an answer.
+    def get(self, path: str = "", **params: str | int) -> Any:
+        """Send a GET request and return the JSON response.
 
         Raises:
-            Missing: there is nothing of that name, or none that may be read.
-            Denied: the token is wrong, or may not read this.
-            Away: the forge does not answer, or not now.
+            ResourceNotFound: the resource does not exist or is hidden.
+            AccessDenied: the token is invalid or lacks permission.
+            TransientError: the provider is unavailable or rate-limited.
         """
-        url = f"{self.home}{path}" + (f"?{urlencode(asked)}" if asked else "")
+        url = f"{self.home}{path}" + (f"?{urlencode(params)}" if params else "")
         for _ in range(_MOST_MOVES):
-            answer = self._send(url)
-            if answer.status not in _MOVED:
-                return self._read(answer)
-            url = self._onward(url, answer)
+            response = self._send(url)
+            if response.status not in _MOVED:
+                return self._read(response)
+            url = self._onward(url, response)
             self.has_moved = True
-        raise Away(f"{self.forge} sends from one address to the next.")
+        raise Away(f"{self.forge} returned too many redirects.")
 
     def _send(self, url: str) -> Answer:
-        usual = {"accept": "application/json", "user-agent": "Gatehouse"}
+        default_headers = {"accept": "application/json", "user-agent": "Gatehouse"}
         try:
-            return send("GET", url, b"", {**usual, **self.headers}, largest=LARGEST)
+            return send("GET", url, b"", {**default_headers, **self.headers}, largest=LARGEST)
         except OutgoingError as error:
             raise Away(error.sentence) from error
 
-    def _onward(self, url: str, answer: Answer) -> str:
-        """Return where it is now: at the same host, since the token is for nobody else."""
-        here, there = urlsplit(url), urlsplit(urljoin(url, answer.headers.get("location", "")))
-        if there.hostname != here.hostname:
+    def _onward(self, url: str, response: Answer) -> str:
+        """Return the redirect target. It must be on the same host, so that the token cannot leak."""
+        source, target = urlsplit(url), urlsplit(urljoin(url, response.headers.get("location", "")))
+        if target.hostname != source.hostname:
             raise Away(
-                f"{self.forge} sends us to {there.hostname or 'another place'}, which Gatehouse does not "
-                "follow. Give the repository's new address."
+                f"{self.forge} redirects to {target.hostname or 'another host'}, and Gatehouse "
+                "does not follow redirects to other hosts. Update the repository's URL."
             )
-        return there._replace(scheme=here.scheme, netloc=here.netloc).geturl()
+        return target._replace(scheme=source.scheme, netloc=source.netloc).geturl()
 
-    def _read(self, answer: Answer) -> Any:
-        if answer.status in _MISSING:
-            raise Missing(f"{self.forge} answered {answer.status}.")
+    def _read(self, response: Answer) -> Any:
+        if response.status in _MISSING:
+            raise Missing(f"{self.forge} returned HTTP {response.status}.")
         wait = rate_limit_wait(
-            answer.status, answer.headers, answer.content, retry_after=answer.wait
+            response.status, response.headers, response.content, retry_after=response.wait
         )
         if wait is not None:
             until = datetime.fromtimestamp(time.time() + wait, UTC)
-            hint = "" if self._has_token else " A token has a higher limit."
+            hint = "" if self._has_token else " Add a token to raise the limit."
             raise Away(
-                f"{self.forge} takes no more calls until {until:%Y-%m-%d %H:%M} UTC.{hint}",
+                f"The {self.forge} rate limit is exceeded until {until:%Y-%m-%d %H:%M} UTC.{hint}",
                 wait=wait,
             )
-        if answer.status in {HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN}:
+        if response.status in {HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN}:
             raise Denied(
-                f"{self.forge} refuses the token: it is wrong, has ended, or may not read this repository."
+                (
+                    f"{self.forge} rejected the token. It is invalid, has expired, or cannot read "
+                    "this repository."
+                )
                 if self._has_token
-                else f"{self.forge} wants a token for this repository."
+                else f"{self.forge} requires a token for this repository."
             )
-        if answer.status != HTTPStatus.OK:
-            raise Away(f"{self.forge} answered {answer.status}.")
-        if not answer.is_whole:
-            raise Missing(f"{self.forge} answered with more than {LARGEST // 1024**2} MiB.")
+        if response.status != HTTPStatus.OK:
+            raise Away(f"{self.forge} returned HTTP {response.status}.")
+        if not response.is_whole:
+            raise Missing(
+                f"The response from {self.forge} is larger than {LARGEST // 1024**2} MiB."
+            )
         try:
-            return orjson.loads(answer.content)
+            return orjson.loads(response.content)
         except orjson.JSONDecodeError as error:
             raise Away(
-                f"What answers there is not the interface of {self.forge}: it wrote no JSON."
+                f"The response is not JSON. Check that the URL belongs to {self.forge}."
             ) from error
 
     @property

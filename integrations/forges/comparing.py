@@ -1,4 +1,4 @@
-"""Read from a forge what a step from one commit to another brings: commits, pull requests and tickets."""
+"""Fetch the commits, pull requests and tickets between two commits from a Git provider."""
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
@@ -10,21 +10,24 @@ from integrations.forges.calls import Calls, Denied, Missing
 from integrations.forges.forge import Change, Forge, Merged
 
 MOST_TICKETS: Final = 20
-"""That many are asked for by number; the others are in the texts that name them."""
+"""Only this many tickets are looked up. The rest remain visible in the commit messages."""
 _LONGEST: Final = 300
 
 _NUMBER: Final = re.compile(r"(?<![\w&/])#([0-9]{1,9})\b")
 _CLOSED: Final = re.compile(
     r"\b(?:close[sd]?|fix(?:e[sd])?|resolve[sd]?)\b:?\s+#([0-9]{1,9})\b", re.IGNORECASE
 )
-"""docs.github.com, "Linking a pull request to an issue"; GitLab and Gitea know these words too."""
+"""Closing keywords from docs.github.com, "Linking a pull request to an issue".
+
+GitLab and Gitea accept them too.
+"""
 
 Named = list[dict[str, str]]
 
 
 @dataclass
 class ForgeAnswer:
-    """What the forge told, as a ``Comparison`` keeps it."""
+    """The provider's response, with the fields that ``Comparison`` stores."""
 
     commits: Named = field(default_factory=list)
     taken_back: Named = field(default_factory=list)
@@ -33,103 +36,119 @@ class ForgeAnswer:
     missing: str = ""
 
 
-def read(forge: Forge, calls: Calls, *, base: str, head: str, tickets: str) -> ForgeAnswer:
-    """Ask for the step from ``base`` to ``head``.
+def read(provider: Forge, client: Calls, *, base: str, head: str, tickets: str) -> ForgeAnswer:
+    """Compare ``base`` with ``head``.
 
     Args:
-        forge: how it is asked.
-        calls: to the repository.
-        base: the commit that runs.
-        head: the commit that would run.
-        tickets: what the address of a ticket elsewhere begins with.
+        provider: the Git provider adapter.
+        client: the repository's API client.
+        base: the deployed commit.
+        head: the requested commit.
+        tickets: the URL prefix of an external ticket tracker.
 
     Raises:
-        Away: it does not answer now.
-        Missing: it does not know the repository.
+        TransientError: the provider is unavailable.
+        ResourceNotFound: the repository does not exist.
     """
     try:
-        new = forge.span(calls, base, head)
-        old = forge.span(calls, head, base)
-    except Missing as missing:
-        calls.get()  # without the repository itself, that is what is missing
-        return ForgeAnswer(missing=_what_is_missing(forge, calls, base, head) or missing.sentence)
-    answer = ForgeAnswer(_listed(new.changes), _listed(old.changes))
-    if new.count > len(new.changes):
-        answer.missing = (
-            f"{forge.title} counts {new.count:,} commits; the newest {len(new.changes)} are shown."
+        added = provider.span(client, base, head)
+        removed = provider.span(client, head, base)
+    except Missing as error:
+        client.get()  # raises if the repository itself is missing
+        return ForgeAnswer(missing=_what_is_missing(provider, client, base, head) or error.sentence)
+    result = ForgeAnswer(_listed(added.changes), _listed(removed.changes))
+    if added.count > len(added.changes):
+        result.missing = (
+            f"{provider.title} reports {added.count:,} commits. The newest {len(added.changes)} "
+            "are shown."
         )
-    if new.changes:
+    if added.changes:
         try:
-            merged = _merged(forge, calls, new.changes)
+            merged = _merged(provider, client, added.changes)
         except (Missing, Denied):
             merged = []
-            answer.missing = (
-                f"{answer.missing} {forge.title} shows no {forge.merges}s here.".strip()
+            result.missing = (
+                f"{result.missing} Cannot read {provider.merges}s from {provider.title}.".strip()
             )
-        answer.merged = [_named(each.name, each.title, each.url) for each in merged]
-        answer.tickets = list(_tickets(forge, calls, new.changes, merged, tickets))
-    return answer
+        result.merged = [
+            _named(pull_request.name, pull_request.title, pull_request.url)
+            for pull_request in merged
+        ]
+        result.tickets = list(_tickets(provider, client, added.changes, merged, tickets))
+    return result
 
 
-def _what_is_missing(forge: Forge, calls: Calls, base: str, head: str) -> str:
-    for commit, what in ((base, "runs now"), (head, "would run")):
+def _what_is_missing(provider: Forge, client: Calls, base: str, head: str) -> str:
+    for commit, role in ((base, "deployed"), (head, "requested")):
         try:
-            forge.commit(calls, commit)
+            provider.commit(client, commit)
         except Missing:
             return (
-                f"{forge.title} does not have commit {commit[:8]}, of what {what}: it was never pushed, "
-                "or a forced push took it away. What the pipeline sent is shown."
+                f"The {role} commit {commit[:8]} is not in {provider.title}. It was never pushed, "
+                "or was removed by a force push. Showing the commits that the pipeline reported."
             )
     return ""
 
 
-def _merged(forge: Forge, calls: Calls, changes: Sequence[Change]) -> list[Merged]:
-    """Return the pull requests by which these commits arrived, in the order of the commits."""
-    places = {change.id: place for place, change in enumerate(changes)}
+def _merged(provider: Forge, client: Calls, changes: Sequence[Change]) -> list[Merged]:
+    """Return the pull requests that introduced these commits, in commit order."""
+    positions = {change.id: position for position, change in enumerate(changes)}
     since = min(change.at for change in changes)
-    found = (each for each in forge.merged(calls, since) if not each.commits.isdisjoint(places))
+    matching = (
+        pull_request
+        for pull_request in provider.merged(client, since)
+        if not pull_request.commits.isdisjoint(positions)
+    )
     return sorted(
-        found, key=lambda each: min(places[commit] for commit in each.commits & places.keys())
+        matching,
+        key=lambda pull_request: min(
+            positions[commit] for commit in pull_request.commits & positions.keys()
+        ),
     )
 
 
 def _tickets(
-    forge: Forge, calls: Calls, changes: Iterable[Change], merged: Sequence[Merged], elsewhere: str
+    provider: Forge,
+    client: Calls,
+    changes: Iterable[Change],
+    merged: Sequence[Merged],
+    tracker_url: str,
 ) -> Iterator[dict[str, str]]:
-    """Yield what the titles name and what the texts close, each once."""
+    """Yield the distinct tickets that titles mention or descriptions close."""
     texts = [(change.text.partition("\n")[0], change.text) for change in changes]
-    texts += [(each.title, each.text) for each in merged]
-    if elsewhere:
-        yield from _elsewhere(elsewhere, texts)
+    texts += [(pull_request.title, pull_request.text) for pull_request in merged]
+    if tracker_url:
+        yield from _elsewhere(tracker_url, texts)
         return
-    known = {each.name for each in merged}
+    pull_request_names = {pull_request.name for pull_request in merged}
     numbers = dict.fromkeys(
         number
         for title, text in texts
         for number in [*_NUMBER.findall(title), *_CLOSED.findall(text)]
-        if f"{forge.sign}{number}" not in known
+        if f"{provider.sign}{number}" not in pull_request_names
     )
     for number in list(numbers)[:MOST_TICKETS]:
         try:
-            found = forge.ticket(calls, int(number))
+            ticket = provider.ticket(client, int(number))
         except NotDone:
-            return  # commits and pull requests are worth more than a title that comes late
-        if found and "/pull" not in found[1]:
-            yield _named(f"#{number}", *found)
+            return  # return the commits and pull requests without waiting for ticket titles
+        if ticket and "/pull" not in ticket[1]:
+            yield _named(f"#{number}", *ticket)
 
 
-def _elsewhere(address: str, texts: Iterable[tuple[str, str]]) -> Iterator[dict[str, str]]:
-    """Yield tickets of another system: a number follows ``…/browse/PAY-``, and ``PAY-`` in a text.
+def _elsewhere(tracker_url: str, texts: Iterable[tuple[str, str]]) -> Iterator[dict[str, str]]:
+    """Yield the external tickets that the texts mention.
 
-    After ``…/issues/`` it follows ``#`` in a text.
+    For a prefix such as ``…/browse/PAY-``, mentions start with ``PAY-``. For ``…/issues/``, they
+    start with ``#``.
     """
-    sign = re.split(r"[/=]", address)[-1] or "#"
-    mention = re.compile(rf"(?<!\w){re.escape(sign)}([0-9]{{1,9}})\b", re.IGNORECASE)
+    prefix = re.split(r"[/=]", tracker_url)[-1] or "#"
+    mention = re.compile(rf"(?<!\w){re.escape(prefix)}([0-9]{{1,9}})\b", re.IGNORECASE)
     numbers = dict.fromkeys(
         number for title, text in texts for number in mention.findall(f"{title}\n{text}")
     )
     for number in numbers:
-        yield _named(f"{sign}{number}", "", f"{address}{number}")
+        yield _named(f"{prefix}{number}", "", f"{tracker_url}{number}")
 
 
 def _listed(changes: Iterable[Change]) -> Named:
@@ -140,5 +159,5 @@ def _listed(changes: Iterable[Change]) -> Named:
 
 
 def _named(name: str, title: str, url: str) -> dict[str, str]:
-    is_address = url.startswith(("https://", "http://"))
-    return {"name": name, "title": title.strip()[:_LONGEST], "url": url if is_address else ""}
+    is_http_url = url.startswith(("https://", "http://"))
+    return {"name": name, "title": title.strip()[:_LONGEST], "url": url if is_http_url else ""}

@@ -1,4 +1,4 @@
-"""Put what forges told into what a change request shows of its commits."""
+"""Enrich a change request's commit list with data from Git providers."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
@@ -14,75 +14,82 @@ from releases.commits import Commit, Commits, Reference
 
 
 def with_forge_details(
-    sent: Commits,
+    reported: Commits,
     versions: Iterable[tuple[ArtifactVersion, int | None]],
     repositories: Sequence[Repository],
 ) -> Commits:
-    """Return what the pipeline sent with what forges know better; two queries.
+    """Merge provider comparisons into the commits that the pipeline reported. Runs two queries.
 
-    Where a forge compared the two commits, that is exactly what is new; what the pipeline sent is the way it
-    took from version to version.
+    A comparison lists exactly the new commits, so it takes precedence over the pipeline's
+    version-by-version history.
     """
     steps = list(steps_of(versions, repositories))
-    compared = _compared(steps)
-    commits = replace(sent)
+    comparisons = _compared(steps)
+    commits = replace(reported)
     for step in steps:
         repository = step.repository
         if repository is None:
             _once(
                 commits.notes,
-                f"{step.artifact} was built from a repository that the project does not name, so that no "
-                "forge is asked for its pull requests.",
+                f"Pull requests for {step.artifact} are not shown, because its repository has not "
+                "been added to the project.",
             )
-        elif found := compared.get((repository.pk, step.base, step.head)):
-            _take(commits, step.artifact, repository, found)
+        elif comparison := comparisons.get((repository.pk, step.base, step.head)):
+            _take(commits, step.artifact, repository, comparison)
         elif repository.trouble:
             _once(commits.notes, repository.trouble)
-    new = {each.id for each in commits.new}
-    commits.taken_back = [each for each in commits.taken_back if each.id not in new]
+    new_ids = {commit.id for commit in commits.new}
+    commits.taken_back = [commit for commit in commits.taken_back if commit.id not in new_ids]
     return commits
 
 
 def _compared(steps: Iterable[CommitStep]) -> Mapping[tuple[int, str, str], Comparison]:
-    wanted = Q(pk=None)
+    condition = Q(pk=None)
     for step in steps:
         if step.repository:
-            wanted |= Q(repository=step.repository, base=step.base, head=step.head)
-    found = Comparison.objects.filter(wanted)
-    return {(each.repository_id, each.base, each.head): each for each in found}
+            condition |= Q(repository=step.repository, base=step.base, head=step.head)
+    comparisons = Comparison.objects.filter(condition)
+    return {
+        (comparison.repository_id, comparison.base, comparison.head): comparison
+        for comparison in comparisons
+    }
 
 
-def _take(commits: Commits, artifact: str, repository: Repository, compared: Comparison) -> None:
-    if compared.missing:
-        _once(commits.notes, compared.missing)
-    if compared.commits or compared.taken_back:
+def _take(commits: Commits, artifact: str, repository: Repository, comparison: Comparison) -> None:
+    if comparison.missing:
+        _once(commits.notes, comparison.missing)
+    if comparison.commits or comparison.taken_back:
         address = repository.address
-        commits.new = _instead(commits.new, compared.commits, artifact, address)
-        commits.taken_back = _instead(commits.taken_back, compared.taken_back, artifact, address)
-        commits.unlisted = [each for each in commits.unlisted if each != artifact]
-    merges = known_forges()[repository.forge].merges
-    for each in compared.merged:
-        _once(commits.merged, Reference(**each, kind=merges))
-    for each in compared.tickets:
-        _once(commits.tickets, Reference(**each, kind="ticket"))
+        commits.new = _instead(commits.new, comparison.commits, artifact, address)
+        commits.taken_back = _instead(commits.taken_back, comparison.taken_back, artifact, address)
+        commits.unlisted = [entry for entry in commits.unlisted if entry != artifact]
+    pull_request_term = known_forges()[repository.forge].merges
+    for entry in comparison.merged:
+        _once(commits.merged, Reference(**entry, kind=pull_request_term))
+    for entry in comparison.tickets:
+        _once(commits.tickets, Reference(**entry, kind="ticket"))
 
 
 def _instead(
-    listed: Iterable[Commit], given: Iterable[dict[str, str]], artifact: str, repository: str
+    existing: Iterable[Commit],
+    replacements: Iterable[dict[str, str]],
+    artifact: str,
+    repository: str,
 ) -> list[Commit]:
-    """Return the commits with these as the artifact's, in place of those that were listed for it."""
-    found = {
-        each["id"]: Commit(each["id"], each["title"], repository, [artifact]) for each in given
+    """Return the commit list with the artifact's commits replaced by the provider's."""
+    by_id = {
+        commit["id"]: Commit(commit["id"], commit["title"], repository, [artifact])
+        for commit in replacements
     }
-    for each in listed:
-        others = [name for name in each.artifacts if name != artifact]
-        if each.id in found:
-            found[each.id].artifacts += others
+    for commit in existing:
+        others = [name for name in commit.artifacts if name != artifact]
+        if commit.id in by_id:
+            by_id[commit.id].artifacts += others
         elif others:
-            found[each.id] = replace(each, artifacts=others)
-    return list(found.values())
+            by_id[commit.id] = replace(commit, artifacts=others)
+    return list(by_id.values())
 
 
-def _once(listed: list[Any], one: str | Reference) -> None:
-    if one not in listed:
-        listed.append(one)
+def _once(existing: list[Any], item: str | Reference) -> None:
+    if item not in existing:
+        existing.append(item)

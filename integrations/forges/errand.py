@@ -1,4 +1,4 @@
-"""Ask forges what changes bring, from the notifier's process."""
+"""The notifier job that fetches commit comparisons from Git providers."""
 
 from collections.abc import Sequence
 from datetime import timedelta
@@ -12,32 +12,32 @@ from integrations.forges.models import Repository
 from releases.models import ChangeRequest
 
 LOOKS_EVERY: Final = timedelta(seconds=15)
-"""While something is open: what runs there, and so what would be new, may have changed."""
+"""Applies while a change request is open, because the deployed version may change."""
 
 
 class Asking:
-    """One forge that hangs delays no other."""
+    """Processes each repository separately, so that an unresponsive provider delays no other."""
 
     name = "forges"
 
     def look(self) -> None:
-        """Do nothing: what is new stands in the change requests."""
+        """Do nothing: due work is derived from the change requests."""
 
     def due(self) -> Sequence[int]:
-        """Return the repositories that were just named, and those of projects in which something is open."""
+        """Return newly added repositories and those of projects with open change requests."""
         now = timezone.now()
-        here = ChangeRequest.objects.open().filter(project=OuterRef("project"))
-        asked_since = here.filter(requested_at__gt=OuterRef("looked_at"))
+        open_requests = ChangeRequest.objects.open().filter(project=OuterRef("project"))
+        new_requests = open_requests.filter(requested_at__gt=OuterRef("looked_at"))
         rows = Repository.objects.standing().filter(Repository.free(), Repository.rested())
         due = rows.filter(
             Q(looked_at=None)
-            | Exists(asked_since)
-            | (Q(looked_at__lte=now - LOOKS_EVERY) & Exists(here))
+            | Exists(new_requests)
+            | (Q(looked_at__lte=now - LOOKS_EVERY) & Exists(open_requests))
         )
         return list(due.values_list("pk", flat=True))
 
     def run(self, pk: int, *, worker: str) -> None:
-        """Compare what is new there."""
+        """Fetch the repository's missing comparisons."""
         look(pk)
 
 

@@ -1,4 +1,4 @@
-"""What the module of a forge says about itself."""
+"""Base class for Git provider adapters."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping
@@ -9,18 +9,18 @@ from urllib.parse import urlsplit
 from integrations.forges.calls import Calls, Missing
 
 MOST_COMMITS: Final = 500
-"""As many as a pipeline may send."""
+"""The same limit as for commits that a pipeline reports."""
 MOST_PAGES: Final = 3
-"""Of pull requests, the ones that changed last, that are looked through for each step."""
+"""How many pages of recently updated pull requests are searched per comparison."""
 
 
 @dataclass(frozen=True)
 class Change:
-    """A commit.
+    """A commit returned by a Git provider.
 
     Attributes:
-        text: the whole message.
-        at: when it was committed, as the forge writes it.
+        message: the full commit message.
+        committed_at: the timestamp in the provider's format.
     """
 
     id: str
@@ -30,7 +30,7 @@ class Change:
 
 @dataclass(frozen=True)
 class Span:
-    """What ``head`` has and ``base`` has not, the newest first; ``count`` is how many there are in all."""
+    """Commits in ``head`` but not ``base``, newest first. ``count`` is the untruncated total."""
 
     changes: list[Change]
     count: int
@@ -38,10 +38,10 @@ class Span:
 
 @dataclass(frozen=True)
 class Merged:
-    """A pull request that was merged.
+    """A merged pull request.
 
     Attributes:
-        commits: by which it arrived, whichever way it was merged.
+        commits: the SHAs that can represent it after a merge, squash or rebase.
     """
 
     name: str
@@ -52,13 +52,14 @@ class Merged:
 
 
 class Forge(ABC):
-    """One module.
+    """Adapts one Git provider's API.
 
     Attributes:
-        name: as the API and the rows have it.
-        title: how people know it.
-        hosts: parts of a host's name by which it is recognised.
-        merges: what it calls a pull request, and the sign before its number.
+        name: the key used in the API and the database.
+        title: the display name.
+        hosts: host name fragments that identify the provider.
+        pull_request_term: the provider's name for a pull request.
+        reference_prefix: the character before a pull request's number.
     """
 
     name: ClassVar[str]
@@ -68,50 +69,50 @@ class Forge(ABC):
     sign: ClassVar[str] = "#"
 
     @abstractmethod
-    def home(self, address: str) -> str:
-        """Return where its interface has the repository of that page; empty if that is no repository's."""
+    def home(self, url: str) -> str:
+        """Return the API URL for a repository's web URL; empty if it is not a repository."""
 
     @abstractmethod
     def headers(self, token: str) -> Mapping[str, str]:
-        """Return what shows a token."""
+        """Return the request headers, including authentication."""
 
     @abstractmethod
-    def span(self, calls: Calls, base: str, head: str) -> Span:
-        """Return the commits between two.
+    def span(self, client: Calls, base: str, head: str) -> Span:
+        """Return the commits between ``base`` and ``head``.
 
         Raises:
-            Missing: it does not have one of them.
+            ResourceNotFound: one of the commits does not exist.
         """
 
     @abstractmethod
-    def commit(self, calls: Calls, commit: str) -> Any:
+    def commit(self, client: Calls, commit: str) -> Any:
         """Return one commit.
 
         Raises:
-            Missing: it does not have it.
+            ResourceNotFound: the commit does not exist.
         """
 
     @abstractmethod
-    def merged(self, calls: Calls, since: str) -> Iterable[Merged]:
-        """Return what was merged and changed since then, what changed last first."""
+    def merged(self, client: Calls, since: str) -> Iterable[Merged]:
+        """Return merged pull requests updated after ``since``, most recently updated first."""
 
-    def ticket(self, calls: Calls, number: int) -> tuple[str, str] | None:
-        """Return title and address of an issue; None if there is none, or none that may be read."""
+    def ticket(self, client: Calls, number: int) -> tuple[str, str] | None:
+        """Return an issue's title and URL, or None if it does not exist or is hidden."""
         try:
-            found = calls.get(f"/issues/{number}")
+            issue = client.get(f"/issues/{number}")
         except Missing:
             return None
-        return text_of(found, "title"), text_of(found, "html_url") or text_of(found, "web_url")
+        return text_of(issue, "title"), text_of(issue, "html_url") or text_of(issue, "web_url")
 
 
-def parts_of(address: str) -> tuple[str, list[str]]:
-    """Return scheme and host of a repository's page, and its path in parts."""
-    parts = urlsplit(address)
+def parts_of(url: str) -> tuple[str, list[str]]:
+    """Split a repository URL into its origin and its path segments."""
+    parts = urlsplit(url)
     path = parts.path.strip("/").removesuffix(".git")
-    return f"{parts.scheme}://{parts.netloc}", [each for each in path.split("/") if each]
+    return f"{parts.scheme}://{parts.netloc}", [segment for segment in path.split("/") if segment]
 
 
-def text_of(found: Any, name: str) -> str:
-    """Return a text of an answer as the database can keep it; empty if it is none."""
-    text = found.get(name) if isinstance(found, dict) else None
+def text_of(payload: Any, name: str) -> str:
+    """Return a string field without NUL characters, which PostgreSQL rejects; else ""."""
+    text = payload.get(name) if isinstance(payload, dict) else None
     return text.replace("\0", "") if isinstance(text, str) else ""

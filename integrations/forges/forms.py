@@ -1,4 +1,4 @@
-"""What somebody fills in to name a repository."""
+"""The form for adding a repository."""
 
 from django import forms
 
@@ -6,28 +6,28 @@ from integrations.forges.registry import known_forges
 
 
 class RepositoryForm(forms.Form):
-    """Most need the address only."""
+    """Repository settings. Usually only the URL is needed."""
 
     address = forms.CharField(
-        label="Address", max_length=300, help_text="https://github.com/acme/payments"
+        label="Repository URL", max_length=300, help_text="https://github.com/acme/payments"
     )
     secret = forms.CharField(
-        label="Token to read it",
+        label="Access token",
         max_length=100,
         required=False,
-        help_text="Name of its file in NOTIFICATION_SECRETS_DIR. A public repository needs none.",
+        help_text="The name of the file in NOTIFICATION_SECRETS_DIR. Not needed for public repositories.",
     )
-    forge = forms.ChoiceField(label="Forge", required=False)
+    forge = forms.ChoiceField(label="Git provider", required=False)
     tickets = forms.CharField(
-        label="Tickets elsewhere",
+        label="External ticket URL",
         max_length=300,
         required=False,
-        help_text="A ticket's address up to its number: https://acme.atlassian.net/browse/PAY-",
+        help_text="A ticket URL without the number, such as https://acme.atlassian.net/browse/PAY-",
     )
 
     def __init__(self, *args: object, **options: object) -> None:
         super().__init__(*args, **options)  # type: ignore[arg-type]  # as Django's own forms take them
-        forge = self.fields["forge"]
-        if isinstance(forge, forms.ChoiceField):
-            known = [(name, each.title) for name, each in known_forges().items()]
-            forge.choices = [("", "As the address says"), *known]
+        provider_field = self.fields["forge"]
+        if isinstance(provider_field, forms.ChoiceField):
+            choices = [(name, provider.title) for name, provider in known_forges().items()]
+            provider_field.choices = [("", "Detect from URL"), *choices]

@@ -1,4 +1,4 @@
-"""Ask one repository's forge about the change requests that are open."""
+"""Fetch a repository's comparisons for the open change requests."""
 
 from collections.abc import Iterator
 
@@ -21,85 +21,91 @@ log = structlog.get_logger(__name__)
 
 
 def look(pk: int) -> None:
-    """Compare what is new. What was compared once is not asked again."""
+    """Fetch the missing comparisons. Stored ones are never fetched again."""
     repository = Repository.take(pk)
     if repository is None:
         return
-    trouble: Away | None = None
+    failure: Away | None = None
     try:
         _look(repository)
         repository.looked_at = timezone.now()
         repository.save(update_fields=["looked_at"])
-    except Away as away:
-        trouble = away
-        log.warning("forge_waits", repository=str(repository), why=away.sentence)
-    repository.give_back(trouble)
+    except Away as error:
+        failure = error
+        log.warning("forge_waits", repository=str(repository), why=error.sentence)
+    repository.give_back(failure)
 
 
 def calls_to(repository: Repository) -> Calls:
-    """Return what asks its forge, with the token if one is named.
+    """Return an API client for the repository, with its token if it has one.
 
     Raises:
-        Away: the token cannot be read.
+        TransientError: the token cannot be read.
     """
-    forge = known_forges()[repository.forge]
+    provider = known_forges()[repository.forge]
     token = load_secret(token_ref(repository)) if repository.secret else ""
     if not token.isascii() or not token.isprintable():
-        raise Away(f"{repository.secret} holds no token: it must be one line of ASCII.")
-    return Calls(forge.title, forge.home(repository.address), forge.headers(token))
+        raise Away(
+            f"The secret {repository.secret} is not a valid token. It must be one line of ASCII."
+        )
+    return Calls(provider.title, provider.home(repository.address), provider.headers(token))
 
 
 def _look(repository: Repository) -> None:
-    forge, calls = known_forges()[repository.forge], calls_to(repository)
+    provider, client = known_forges()[repository.forge], calls_to(repository)
     try:
         if repository.looked_at is None:
-            calls.get()  # so that whoever named it learns at once whether it can be read
+            client.get()  # check access at once, so that a new repository shows its status
         for base, head in _wanted(repository):
-            answer = read(forge, calls, base=base, head=head, tickets=repository.tickets)
-            if calls.has_moved:
-                moved = f"{repository} has another address at {forge.title} now."
-                answer.missing = f"{moved} {answer.missing}".strip()
+            result = read(provider, client, base=base, head=head, tickets=repository.tickets)
+            if client.has_moved:
+                moved = f"{repository} has moved to a new URL at {provider.title}."
+                result.missing = f"{moved} {result.missing}".strip()
             Comparison.objects.update_or_create(
-                repository=repository, base=base, head=head, defaults=vars(answer)
+                repository=repository, base=base, head=head, defaults=vars(result)
             )
-    except Missing as missing:
+    except Missing as error:
         hint = (
-            "may not be read with its token"
+            "is not readable with the token"
             if repository.secret
             else "is private and needs a token"
         )
         raise Away(
-            f"{forge.title} shows no repository {repository}: it {hint}, or has another address now."
-        ) from missing
+            f"Cannot find {repository} at {provider.title}. The repository {hint}, or it has moved."
+        ) from error
 
 
 def _wanted(repository: Repository) -> Iterator[tuple[str, str]]:
-    """Yield the steps of open change requests that were not compared yet, each once."""
+    """Yield the distinct commit pairs of open change requests that are not compared yet."""
     requests = ChangeRequest.objects.open().filter(project=repository.project_id)
-    asked = list(requests.select_related("environment").order_by("-number"))
-    there = {
-        environment.pk: {name: each.version_id for name, each in runs.by_artifact.items()}
-        for environment, runs in what_runs({each.environment for each in asked})
+    open_requests = list(requests.select_related("environment").order_by("-number"))
+    deployed_ids = {
+        environment.pk: {
+            name: deployed.version_id for name, deployed in live_state.by_artifact.items()
+        }
+        for environment, live_state in what_runs({request.environment for request in open_requests})
     }
-    built = _built(asked)
+    built = _built(open_requests)
     steps = steps_of(
         (
-            (version, there[each.environment_id].get(version.artifact.name))
-            for each in asked
-            for version in built.get(each.release_id, ())
+            (version, deployed_ids[request.environment_id].get(version.artifact.name))
+            for request in open_requests
+            for version in built.get(request.release_id, ())
         ),
         list(repository.project.repositories.standing()),
     )
-    ours = dict.fromkeys((each.base, each.head) for each in steps if each.repository == repository)
-    known = set(repository.comparisons.values_list("base", "head"))
-    yield from (step for step in ours if step not in known)
+    ranges = dict.fromkeys(
+        (step.base, step.head) for step in steps if step.repository == repository
+    )
+    compared = set(repository.comparisons.values_list("base", "head"))
+    yield from (step for step in ranges if step not in compared)
 
 
 def _built(requests: list[ChangeRequest]) -> dict[int, list[ArtifactVersion]]:
-    """Return what is built from commits in each release."""
-    found: dict[int, list[ArtifactVersion]] = {}
-    items = ReleaseItem.objects.filter(release__in={each.release_id for each in requests})
+    """Return each release's artifact versions that are built from source code."""
+    by_release: dict[int, list[ArtifactVersion]] = {}
+    items = ReleaseItem.objects.filter(release__in={request.release_id for request in requests})
     for item in items.select_related("artifact_version__artifact"):
         if item.artifact_version.artifact.kind not in TRAINED:
-            found.setdefault(item.release_id, []).append(item.artifact_version)
-    return found
+            by_release.setdefault(item.release_id, []).append(item.artifact_version)
+    return by_release

@@ -1,4 +1,4 @@
-"""The repositories that projects name, and what their forges told of a step from one commit to another."""
+"""A project's repositories, and the commit comparisons fetched from their Git providers."""
 
 from typing import Any
 
@@ -10,26 +10,26 @@ from integrations.lane import Lane
 
 
 class RepositoryQuerySet(models.QuerySet["Repository"]):
-    """Reads of repositories."""
+    """Queries for repositories."""
 
     def standing(self) -> "RepositoryQuerySet":
-        """Return those that are still asked."""
+        """Return the repositories that have not been removed."""
         return self.filter(ended_at=None)
 
     def visible_to(self, user: User) -> "RepositoryQuerySet":
-        """Return those of the projects that one may see."""
+        """Return the repositories of projects that the user can view."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
 
 class Repository(Lane):
-    """A repository of a project, at a forge that is asked what a change brings.
+    """A project's repository at a Git provider.
 
     Attributes:
-        forge: a module in ``known``.
-        address: of its page there, such as ``https://github.com/acme/payments``.
-        secret: file in NOTIFICATION_SECRETS_DIR with a token that may read it; empty for a public one.
-        tickets: what the address of a ticket begins with, up to its number; empty when they are the forge's.
-        looked_at: when the forge answered last.
+        forge: the name of the Git provider adapter.
+        address: the web URL, such as ``https://github.com/acme/payments``.
+        secret: the file in NOTIFICATION_SECRETS_DIR with a read token; empty if public.
+        tickets: the URL prefix of an external tracker; empty to use the provider's issues.
+        looked_at: when the provider last responded.
     """
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="repositories")
@@ -59,12 +59,12 @@ class Repository(Lane):
 
     @property
     def audit_stream(self) -> str:
-        """The stream of its events."""
+        """The audit stream of this repository."""
         return f"repository/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
+        """The reference to this repository in audit events."""
         return {"type": "repository", "id": self.pk, "label": str(self)}
 
     @property
@@ -74,15 +74,15 @@ class Repository(Lane):
 
 
 class Comparison(models.Model):
-    """What a forge told of the step from one commit to another; commits never change, so it is asked once.
+    """A cached comparison of two commits. Commits are immutable, so it is fetched once.
 
     Attributes:
-        base: the commit of what runs; ``head``: of what would run.
-        commits: ``[{id, title}]`` that come along, the newest first.
-        taken_back: the same of those that ``base`` has and ``head`` has not.
-        merged: ``[{name, title, url}]``, the pull requests that brought them.
-        tickets: the same of what these and the commits name.
-        missing: what the forge could not tell, in a sentence.
+        base: the deployed commit; ``head`` is the requested one.
+        commits: ``[{id, title}]`` of the added commits, newest first.
+        taken_back: the commits that are in ``base`` but not in ``head``.
+        merged: ``[{name, title, url}]`` of the pull requests that added the commits.
+        tickets: the tickets that the commits and pull requests mention.
+        missing: a message about data that the provider could not supply.
     """
 
     repository = models.ForeignKey(Repository, models.CASCADE, related_name="comparisons")

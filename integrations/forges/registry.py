@@ -1,4 +1,4 @@
-"""Finds the forges: every module in ``known`` is one."""
+"""Discover the Git provider adapters."""
 
 from collections.abc import Mapping
 from functools import cache
@@ -11,15 +11,17 @@ from integrations.forges.forge import Forge
 
 @cache
 def known_forges() -> Mapping[str, Forge]:
-    """Return them by name."""
-    found = [module.FORGE for module in load_modules(known)]
-    return {each.name: each for each in sorted(found, key=lambda each: each.name)}
+    """Return the Git provider adapters by name."""
+    adapters = [module.FORGE for module in load_modules(known)]
+    return {adapter.name: adapter for adapter in sorted(adapters, key=lambda adapter: adapter.name)}
 
 
-def forge_at(address: str) -> str:
-    """Return the name of the forge that a host's name tells; empty if it tells none."""
-    host = urlsplit(address).hostname or ""
-    fitting = (
-        name for name, forge in known_forges().items() if any(h in host for h in forge.hosts)
+def forge_at(url: str) -> str:
+    """Return the name of the provider that the URL's host suggests, or an empty string."""
+    host = urlsplit(url).hostname or ""
+    matches = (
+        name
+        for name, provider in known_forges().items()
+        if any(fragment in host for fragment in provider.hosts)
     )
-    return next(fitting, "")
+    return next(matches, "")

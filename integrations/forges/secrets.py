@@ -7,6 +7,6 @@ from integrations.forges.registry import known_forges
 
 
 def token_ref(repository: Repository) -> SecretRef:
-    """Return the token for the forge's API, whose host may differ from the repository's."""
+    """Return the token for the provider's API, whose host may differ from the repository's."""
     api_url = known_forges()[repository.forge].home(repository.address)
     return SecretRef(SecretSource.NOTIFICATIONS, repository.secret, repository.project_id, api_url)

@@ -1,4 +1,4 @@
-"""Which steps from commit to commit change requests mean, and which repository of the project they are of."""
+"""Determine the commit range and repository of each artifact in a change request."""
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
@@ -9,11 +9,11 @@ from integrations.forges.models import Repository
 from releases.commits import home_of
 
 _COMMIT: Final = re.compile(r"[0-9a-f]{40}|[0-9a-f]{64}")
-"""A whole name by SHA-1 or SHA-256. Whatever else pipelines send may move, as a branch, or lead elsewhere."""
+"""A full SHA-1 or SHA-256 hash. Other refs, such as branches, can move or alter the URL."""
 
 
 class CommitStep(NamedTuple):
-    """One artifact's way from what runs to what would run; no repository if the project names none."""
+    """An artifact's deployed and requested commits, and its repository if the project has it."""
 
     artifact: str
     repository: Repository | None
@@ -24,12 +24,16 @@ class CommitStep(NamedTuple):
 def steps_of(
     versions: Iterable[tuple[ArtifactVersion, int | None]], repositories: Sequence[Repository]
 ) -> Iterator[CommitStep]:
-    """Yield them for versions that would run, each with the id of the one that runs there now; one query."""
-    pairs = [(version, runs) for version, runs in versions if runs and version.commit]
-    running = ArtifactVersion.objects.filter(pk__in=[runs for _, runs in pairs])
-    commits = dict(running.values_list("pk", "commit")) if pairs else {}
-    for version, runs in pairs:
-        base = commits.get(runs or 0, "")
+    """Yield the ranges for (requested version, deployed version ID) pairs. Runs one query."""
+    pairs = [
+        (version, deployed_id)
+        for version, deployed_id in versions
+        if deployed_id and version.commit
+    ]
+    deployed = ArtifactVersion.objects.filter(pk__in=[deployed_id for _, deployed_id in pairs])
+    commits = dict(deployed.values_list("pk", "commit")) if pairs else {}
+    for version, deployed_id in pairs:
+        base = commits.get(deployed_id or 0, "")
         if base != version.commit and _COMMIT.fullmatch(base) and _COMMIT.fullmatch(version.commit):
             repository = _repository_of(version, repositories)
             yield CommitStep(version.artifact.name, repository, base, version.commit)
@@ -38,9 +42,13 @@ def steps_of(
 def _repository_of(
     version: ArtifactVersion, repositories: Sequence[Repository]
 ) -> Repository | None:
-    """Return the one that the pipeline named; when it named none, the only one that there is."""
+    """Return the repository that the pipeline reported, or else the project's only one."""
     if not version.repository:
         return repositories[0] if len(repositories) == 1 else None
-    home = home_of(version.repository).partition("://")[2].lower()
-    ours = (each for each in repositories if each.address.partition("://")[2].lower() == home)
-    return next(ours, None)
+    location = home_of(version.repository).partition("://")[2].lower()
+    matches = (
+        repository
+        for repository in repositories
+        if repository.address.partition("://")[2].lower() == location
+    )
+    return next(matches, None)

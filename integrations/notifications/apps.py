@@ -1,4 +1,4 @@
-"""Who is told of what, and by which way."""
+"""Notifications: subscriptions, channels and deliveries."""
 
 from django.apps import AppConfig
 

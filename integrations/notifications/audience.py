@@ -11,18 +11,16 @@ from integrations.notifications.models import Subscription
 class Audience:
     """The current project access of some subscriptions' owners, loaded in at most one query."""
 
-    def __init__(
-        self, subscriptions: Iterable[Subscription], occasions: Iterable[Occasion]
-    ) -> None:
+    def __init__(self, subscriptions: Iterable[Subscription], contexts: Iterable[Occasion]) -> None:
         grants = ProjectUserObjectPermission.objects.with_permission(
             Permission.VIEW_PROJECT.codename
         ).filter(
             user__in={row.owner_id for row in subscriptions if row.is_own_mail},
-            content_object__slug__in={occasion.event.project for occasion in occasions},
+            content_object__slug__in={context.event.project for context in contexts},
         )
         self._access = set(grants.values_list("user_id", "content_object__slug"))
 
-    def may_receive(self, subscription: Subscription, occasion: Occasion) -> bool:
+    def may_receive(self, subscription: Subscription, context: Occasion) -> bool:
         """Return whether the message may go to this subscription.
 
         Mail to a user's own address follows that user's access. Any other destination was chosen by
@@ -30,7 +28,7 @@ class Audience:
         """
         if not subscription.is_own_mail:
             return True
-        owner, project = subscription.owner, occasion.event.project
+        owner, project = subscription.owner, context.event.project
         if administers(owner):
             return True
         if project is None:

@@ -1,4 +1,4 @@
-"""What a channel says about itself."""
+"""Base class for notification channels."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
@@ -13,16 +13,17 @@ from integrations.notifications.models import Subscription
 
 
 class Channel(ABC):
-    """One file in ``channels``.
+    """A way to deliver messages, such as email or Slack.
 
     Attributes:
-        name: as the API and the rows have it.
-        title: how people choose it.
-        help: how to get what it needs, in one or two sentences.
-        position: where it stands in lists.
-        needs: of ``address`` and ``secret`` those that have to be given; ``takes`` those that may be.
-        joins: whether several messages may leave as one list.
-        takes_options: whether it reads ``options``.
+        name: the key used in the API and the database.
+        title: the display name.
+        help: short setup instructions.
+        position: the sort order in lists.
+        required_fields: which of ``address`` and ``secret`` must be set.
+        optional_fields: which of them may be set.
+        supports_digests: whether several messages can be combined into one.
+        supports_options: whether the channel uses ``options``.
     """
 
     name: ClassVar[str]
@@ -34,52 +35,63 @@ class Channel(ABC):
     joins: ClassVar[bool] = True
     takes_options: ClassVar[bool] = False
 
-    def check(self, wanted: Subscription) -> None:
-        """Let it be saved, or say what is wrong.
+    def check(self, subscription: Subscription) -> None:
+        """Validate a subscription before it is saved.
 
         Raises:
-            InvalidInput: names the field.
+            InvalidInput: a field is missing, invalid or not supported.
         """
         for field in ("address", "secret"):
-            given = getattr(wanted, field)
-            if field in self.needs and not given:
-                raise InvalidInput.of(field, f"{self.title} needs it. {self.help}")
-            if given and field not in (*self.needs, *self.takes):
-                raise InvalidInput.of(field, f"{self.title} does not use it; leave it out.")
-        if wanted.options and not self.takes_options:
-            raise InvalidInput.of("options", f"{self.title} has none.")
-        if wanted.secret and not SECRET_NAME.fullmatch(wanted.secret):
+            value = getattr(subscription, field)
+            if field in self.needs and not value:
+                raise InvalidInput.of(
+                    field, f"This field is required for {self.title}. {self.help}"
+                )
+            if value and field not in (*self.needs, *self.takes):
+                raise InvalidInput.of(
+                    field, f"{self.title} does not use this field. Leave it empty."
+                )
+        if subscription.options and not self.takes_options:
+            raise InvalidInput.of("options", f"{self.title} does not support options.")
+        if subscription.secret and not SECRET_NAME.fullmatch(subscription.secret):
             raise InvalidInput.of(
                 "secret",
-                "Give the name of a file in NOTIFICATION_SECRETS_DIR, not its content or path.",
+                "Enter the name of a file in NOTIFICATION_SECRETS_DIR, not its content or path.",
             )
 
-    def secret_ref(self, to: Subscription) -> SecretRef:
+    def secret_ref(self, subscription: Subscription) -> SecretRef:
         """Return the subscription's secret together with the URL it is used for."""
-        return SecretRef(SecretSource.NOTIFICATIONS, to.secret, to.project_id, to.address)
+        return SecretRef(
+            SecretSource.NOTIFICATIONS,
+            subscription.secret,
+            subscription.project_id,
+            subscription.address,
+        )
 
     @abstractmethod
-    def place(self, to: Subscription) -> str:
-        """Return where it leads, as everybody may read it: without secrets."""
+    def place(self, subscription: Subscription) -> str:
+        """Describe the destination without revealing secrets."""
 
     @abstractmethod
-    def send(self, to: Subscription, messages: Sequence[Message], *, joined_id: str) -> str:
-        """Send one message, or several as one under an id of their own; return what the receiver said.
+    def send(
+        self, subscription: Subscription, messages: Sequence[Message], *, joined_id: str
+    ) -> str:
+        """Send one message, or a digest with its own ID, and return a summary of the response.
 
         Raises:
-            Away: try again later.
-            Refused: this one will never be taken.
-            Gone: the receiver is there no more.
+            TransientError: retry later.
+            PermanentError: this message will never be accepted.
+            EndpointGone: the destination no longer exists.
         """
 
-    def ended(self, was: Subscription) -> None:  # noqa: B027 -- most have nothing to do
-        """Do what follows when nothing is sent there any more, in the caller's transaction."""
+    def ended(self, subscription: Subscription) -> None:  # noqa: B027 -- optional hook
+        """Run in the caller's transaction after a subscription ends."""
 
 
 def joined_title(messages: Sequence[Message]) -> str:
-    """Return the title of one message, or of a list."""
+    """Return the title of a single message or of a digest."""
     if len(messages) == 1:
         return messages[0].title
-    projects = sorted({each.project for each in messages if each.project})
-    where = f"[{projects[0]}] " if len(projects) == 1 else ""
-    return one_line(f"{where}{len(messages)} messages from Gatehouse")
+    projects = sorted({message.project for message in messages if message.project})
+    prefix = f"[{projects[0]}] " if len(projects) == 1 else ""
+    return one_line(f"{prefix}{len(messages)} messages from Gatehouse")

@@ -1,4 +1,4 @@
-"""End a subscription whose row the caller has locked, in the caller's transaction."""
+"""End a subscription and describe its destination."""
 
 from django.utils import timezone
 
@@ -11,7 +11,7 @@ from integrations.notifications.registry import known_channels
 
 
 def end(subscription: Subscription, *, why: str, by: User) -> None:
-    """Send nothing there any more; what waits is not needed."""
+    """End a locked subscription and cancel its queued messages, in the caller's transaction."""
     now = timezone.now()
     subscription.ended_at, subscription.ended_because = now, why
     subscription.save(update_fields=["ended_at", "ended_because"])
@@ -29,7 +29,7 @@ def end(subscription: Subscription, *, why: str, by: User) -> None:
 
 
 def place_of(subscription: Subscription) -> Personal:
-    """Return where it leads; an address may be a person's, who then is its owner."""
+    """Describe the destination, marked as the owner's personal data."""
     channel = known_channels().get(subscription.channel)
-    place = channel.place(subscription) if channel else subscription.channel
-    return Personal(place, subscription.owner.pseudonym)
+    destination = channel.place(subscription) if channel else subscription.channel
+    return Personal(destination, subscription.owner.pseudonym)

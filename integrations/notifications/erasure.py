@@ -1,4 +1,4 @@
-"""What this app erases of a person: the addresses they gave, and what was sent to them."""
+"""Erase a user's email addresses and delivery history."""
 
 from django.utils import timezone
 
@@ -8,9 +8,11 @@ from integrations.notifications.models import Delivery, Subscription
 
 
 def erase(person: User) -> Erased:
-    """End what told them. What they set up for a project goes on, as the pseudonym's."""
-    own = Subscription.objects.filter(owner=person, channel="email")
-    deliveries, _ = Delivery.objects.filter(subscription__in=own).delete()
-    ended = own.standing().update(ended_at=timezone.now(), ended_because="The person was erased.")
-    own.update(address="", trouble="")
+    """End the user's email subscriptions. Project integrations continue under the pseudonym."""
+    subscriptions = Subscription.objects.filter(owner=person, channel="email")
+    deliveries, _ = Delivery.objects.filter(subscription__in=subscriptions).delete()
+    ended = subscriptions.standing().update(
+        ended_at=timezone.now(), ended_because="The user's personal data was erased."
+    )
+    subscriptions.update(address="", trouble="")
     return Erased({"messages": deliveries, "subscriptions": ended})

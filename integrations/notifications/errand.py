@@ -1,4 +1,4 @@
-"""Read the log for messages, and send what is due."""
+"""The notifier job that queues messages from the audit log and sends them."""
 
 import time
 from collections.abc import Sequence
@@ -13,13 +13,13 @@ from integrations.notifications.models import Subscription
 from integrations.notifications.sending import serve
 
 MAIL_PAUSE: Final = 20.0
-"""Seconds for which no mail is tried after the mail server did not answer."""
+"""How long all email is paused after the mail server is unreachable."""
 
 log = structlog.get_logger(__name__)
 
 
 class Notifying:
-    """Remembers that the mail server is away: a thousand people share it."""
+    """Pauses all email when the mail server is down, instead of retrying per recipient."""
 
     name = "notifications"
 
@@ -27,19 +27,19 @@ class Notifying:
         self._mail_from = 0.0
 
     def look(self) -> None:
-        """Write down which messages follow from what was sealed since."""
+        """Queue messages for newly sealed audit events."""
         while read_more() == BATCH:
             pass
 
     def due(self) -> Sequence[int]:
-        """Return the subscriptions."""
+        """Return the subscriptions that have messages due."""
         due = Subscription.objects.due(timezone.now())
         if time.monotonic() < self._mail_from:
             due = due.exclude(channel="email")
         return list(due.values_list("pk", flat=True))
 
     def run(self, pk: int, *, worker: str) -> None:
-        """Send what is due to one of them."""
+        """Send one subscription's due messages."""
         if time.monotonic() < self._mail_from and pk not in self.due():
             return
         try:

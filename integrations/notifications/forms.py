@@ -1,4 +1,4 @@
-"""What people choose. What makes sense, the actions check."""
+"""Notification forms. The actions validate the values."""
 
 from typing import Any
 
@@ -12,15 +12,15 @@ from integrations.notifications.registry import known_kinds
 
 
 class ChoicesForm(forms.Form):
-    """What somebody hears of, and how often."""
+    """A user's personal notification events and frequency."""
 
     events = forms.MultipleChoiceField(
-        label="Tell of", required=False, widget=forms.CheckboxSelectMultiple
+        label="Events", required=False, widget=forms.CheckboxSelectMultiple
     )
     pace = forms.ChoiceField(
-        label="What can wait",
+        label="Frequency",
         choices=Pace.choices,
-        help_text="Failures and emergencies come at once all the same.",
+        help_text="Failures and emergencies are always sent immediately.",
     )
 
     def __init__(self, *args: Any, **options: Any) -> None:
@@ -33,29 +33,29 @@ class ChoicesForm(forms.Form):
 
 
 class SubscriptionForm(forms.Form):
-    """One receiver by one channel; only the fields that the channel takes."""
+    """A new subscription, with only the fields that its channel uses."""
 
     address = forms.CharField(label="Address", max_length=LONGEST_ADDRESS, required=False)
     secret = forms.CharField(
         label="Secret",
         max_length=100,
         required=False,
-        help_text="Name of its file in NOTIFICATION_SECRETS_DIR, which the operator mounts.",
+        help_text="The name of a mounted file in NOTIFICATION_SECRETS_DIR.",
     )
     options = forms.CharField(
         label="Options",
         required=False,
         widget=forms.Textarea(attrs={"rows": 4}),
-        help_text="A column and its value on each line: assignment_group = Change management",
+        help_text="One column and value per line, such as assignment_group = Change management",
     )
     project = forms.ModelChoiceField(
-        Project.objects.none(), label="Project", required=False, empty_label="Every project"
+        Project.objects.none(), label="Project", required=False, empty_label="All projects"
     )
     environment = forms.ModelChoiceField(
-        Environment.objects.none(), required=False, empty_label="Every environment"
+        Environment.objects.none(), required=False, empty_label="All environments"
     )
-    events = forms.MultipleChoiceField(label="Tell of", widget=forms.CheckboxSelectMultiple)
-    pace = forms.ChoiceField(label="What can wait", choices=Pace.choices)
+    events = forms.MultipleChoiceField(label="Events", widget=forms.CheckboxSelectMultiple)
+    pace = forms.ChoiceField(label="Frequency", choices=Pace.choices)
 
     def __init__(
         self, channel: Channel, projects: QuerySet[Project], *args: Any, **options: Any
@@ -68,8 +68,10 @@ class SubscriptionForm(forms.Form):
         if isinstance(project, forms.ModelChoiceField):
             project.queryset = projects
         if isinstance(environment, forms.ModelChoiceField):
-            places = Environment.objects.filter(project__in=projects).select_related("project")
-            environment.queryset = places.order_by("project__slug", "position")
+            environments = Environment.objects.filter(project__in=projects).select_related(
+                "project"
+            )
+            environment.queryset = environments.order_by("project__slug", "position")
         for name in ("address", "secret"):
             if name not in (*channel.needs, *channel.takes):
                 del self.fields[name]
@@ -81,10 +83,8 @@ class SubscriptionForm(forms.Form):
             del self.fields["options"]
 
     def clean_options(self) -> dict[str, str]:
-        """Return the lines by what stands before the first equals sign."""
+        """Parse the ``column = value`` lines into a dictionary."""
         lines = [line.partition("=") for line in self.cleaned_data["options"].splitlines() if line]
-        if any(not sign for _, sign, _ in lines):
-            raise forms.ValidationError(
-                "Write a column, an equals sign and its value on each line."
-            )
+        if any(not separator for _, separator, _ in lines):
+            raise forms.ValidationError("Use the format column = value on each line.")
         return {name.strip(): value.strip() for name, _, value in lines}

@@ -1,4 +1,4 @@
-"""What a kind of message says about itself."""
+"""Base classes for notification types."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Collection
@@ -12,17 +12,17 @@ from releases.rows import address_of
 
 
 class Kind(ABC):
-    """One file in ``kinds``.
+    """A type of notification, defined by a module in ``kinds``.
 
     Attributes:
-        title: how people choose it.
-        position: where it stands in lists.
-        events: names of the log's events that it may tell of.
-        is_usual: whether those whom it concerns are told unless they choose otherwise.
-        is_mandatory: whether they are told whatever they choose.
-        is_urgent: whether it leaves alone and at once, past every digest.
-        tells_of_an_act: whether it tells of what somebody did, who then needs no telling.
-        verb: its last word in the type that webhooks name; letters only.
+        title: the label in the preferences form.
+        position: the sort order in lists.
+        events: the audit event types that can trigger it.
+        is_default: whether it is enabled until the user changes their preferences.
+        is_mandatory: whether it is sent regardless of preferences.
+        is_urgent: whether it is sent immediately and never in a digest.
+        skips_actor: whether the user who caused the event is left out.
+        verb: the last part of the webhook event type; letters only.
     """
 
     name: ClassVar[str]
@@ -35,83 +35,83 @@ class Kind(ABC):
     tells_of_an_act: ClassVar[bool] = False
     verb: ClassVar[str]
 
-    def tells_of(self, occasion: Occasion) -> bool:
-        """Return whether this entry is one."""
+    def tells_of(self, context: Occasion) -> bool:
+        """Return whether this event triggers the notification."""
         return True
 
     @abstractmethod
-    def concerns(self, occasion: Occasion) -> Collection[int]:
-        """Return the accounts of those who should know."""
+    def concerns(self, context: Occasion) -> Collection[int]:
+        """Return the IDs of the users to notify."""
 
-    def due_at(self, occasion: Occasion) -> datetime | None:
-        """Return when it may leave; now, if there is no reason to wait."""
+    def due_at(self, context: Occasion) -> datetime | None:
+        """Return the earliest send time, or None to send immediately."""
         return None
 
-    def once(self, occasion: Occasion) -> str:
-        """Return what a receiver is told once only; empty if each entry is news."""
+    def once(self, context: Occasion) -> str:
+        """Return a key that prevents duplicates; empty to notify for every event."""
         return ""
 
     def reminds_after(self) -> timedelta | None:
-        """Return after how long those whom it concerns are told a second time, the last."""
+        """Return the delay before a single reminder, or None for no reminder."""
         return None
 
-    def still_holds(self, occasion: Occasion, person: int | None) -> bool:
-        """Return whether it is still true as it leaves, for that person or for everybody."""
+    def still_holds(self, context: Occasion, user_id: int | None) -> bool:
+        """Return whether the message is still relevant at send time, for one user or in general."""
         return True
 
     @abstractmethod
-    def compose(self, occasion: Occasion, message_id: str) -> Message:
-        """Return the message."""
+    def compose(self, context: Occasion, message_id: str) -> Message:
+        """Build the message."""
 
 
 class AboutRequest(Kind):
-    """A message about a change request: most are."""
+    """A notification about a change request."""
 
-    action: ClassVar[str] = "Open the change request"
+    action: ClassVar[str] = "View change request"
 
-    def tells_of(self, occasion: Occasion) -> bool:
-        """Those whose change request is there."""
-        return occasion.request is not None
+    def tells_of(self, context: Occasion) -> bool:
+        """Require the event's change request to exist."""
+        return context.request is not None
 
-    def concerns(self, occasion: Occasion) -> Collection[int]:
-        """Whoever asked for it."""
-        return whose(_request(occasion))
+    def concerns(self, context: Occasion) -> Collection[int]:
+        """Notify the requester."""
+        return whose(_request(context))
 
     @abstractmethod
     def headline(self, request: ChangeRequest) -> str:
-        """Return what follows the change request's name in the title."""
+        """Return the part of the title after the change request's label."""
 
     @abstractmethod
-    def sentence(self, occasion: Occasion, request: ChangeRequest) -> str:
-        """Return what happened and what to do."""
+    def sentence(self, context: Occasion, request: ChangeRequest) -> str:
+        """Return the message body: what happened and what to do."""
 
-    def compose(self, occasion: Occasion, message_id: str) -> Message:
-        """Put title, sentence and facts together."""
-        request = _request(occasion)
+    def compose(self, context: Occasion, message_id: str) -> Message:
+        """Build the message from the headline, body and change request details."""
+        request = _request(context)
         environment, release = request.environment.name, request.release.version
-        head = f"[{request.project.slug}] {request.label} {self.headline(request)}"
+        title = f"[{request.project.slug}] {request.label} {self.headline(request)}"
         return Message(
             id=message_id,
             kind=self.name,
-            title=one_line(head),
-            text=shortened(self.sentence(occasion, request)),
+            title=one_line(title),
+            text=shortened(self.sentence(context, request)),
             facts=(
                 ("Release", release),
                 ("Environment", environment),
                 ("Project", request.project.name),
-                ("Asked for by", request.requested_by.display_name),
+                ("Requested by", request.requested_by.display_name),
                 ("Reason", shortened(one_line(request.reason), 300)),
             ),
             url=page(address_of(request.number)),
             action=self.action,
             thread=request.label,
             project=request.project.slug,
-            at=occasion.event.recorded_at,
+            at=context.event.recorded_at,
             machine=self.for_machines(request),
         )
 
     def for_machines(self, request: ChangeRequest) -> dict[str, Any]:
-        """Return what does not change any more, so that a repeated message is the same one."""
+        """Return the webhook payload. It has only immutable values, so that retries are identical."""
         return {
             "subject": "changerequest",
             "verb": self.verb,
@@ -128,20 +128,20 @@ class AboutRequest(Kind):
 
 
 def whose(request: ChangeRequest) -> set[int]:
-    """Return who asked for it; of a pipeline's request, the people who contributed to it."""
+    """Return the requester's ID, or the contributors' IDs if a pipeline submitted the request."""
     if request.requested_by.kind == UserKind.PERSON:
         return {request.requested_by_id}
-    return {each.person_id for each in request.contributors.all()}
+    return {contributor.person_id for contributor in request.contributors.all()}
 
 
-def operators_of(occasion: Occasion) -> set[int]:
-    """Return who may deploy where it happened."""
+def operators_of(context: Occasion) -> set[int]:
+    """Return the IDs of the users who can deploy to the event's environment."""
     grants = EnvironmentUserObjectPermission.objects.with_permission("deploy_to_environment")
-    there = grants.filter(content_object_id=occasion.environment_id)
-    return set(there.values_list("user_id", flat=True))
+    environment_grants = grants.filter(content_object_id=context.environment_id)
+    return set(environment_grants.values_list("user_id", flat=True))
 
 
-def _request(occasion: Occasion) -> ChangeRequest:
-    if occasion.request is None:
-        raise TypeError(f"{occasion.event} is about no change request.")
-    return occasion.request
+def _request(context: Occasion) -> ChangeRequest:
+    if context.request is None:
+        raise TypeError(f"{context.event} is not about a change request.")
+    return context.request

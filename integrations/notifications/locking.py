@@ -1,4 +1,4 @@
-"""The row of a subscription that an action works on."""
+"""Lock a subscription for an action."""
 
 from catalog.errors import NotFound, WrongMoment
 from catalog.models import User
@@ -7,19 +7,21 @@ from integrations.notifications.permissions import require_hold_on
 
 
 def lock_subscription(pk: int, *, by: User) -> Subscription:
-    """Return it, locked, if the caller may decide about it.
+    """Lock and return an active subscription that the user can manage.
 
     Raises:
-        NotFound: there is none that the caller may see.
-        NotPermitted: it is somebody else's.
-        WrongMoment: it has ended.
+        NotFound: the subscription does not exist or is not visible to the user.
+        NotPermitted: the user cannot manage it.
+        WrongMoment: the subscription has ended.
     """
     visible = Subscription.objects.visible_to(by).filter(pk=pk)
     locked = Subscription.objects.select_for_update(of=("self",), no_key=True)
-    found = locked.select_related("owner", "project", "environment").filter(pk__in=visible).first()
-    if found is None:
-        raise NotFound("There is no such subscription that you may see.")
-    require_hold_on(found, by)
-    if found.ended_at:
-        raise WrongMoment(f"It has ended. {found.ended_because}")
-    return found
+    subscription = (
+        locked.select_related("owner", "project", "environment").filter(pk__in=visible).first()
+    )
+    if subscription is None:
+        raise NotFound("The subscription does not exist, or you do not have permission to view it.")
+    require_hold_on(subscription, by)
+    if subscription.ended_at:
+        raise WrongMoment(f"The subscription has ended. {subscription.ended_because}")
+    return subscription

@@ -1,7 +1,7 @@
-"""Read the log and write down which messages are due to whom, in one transaction with the cursor.
+"""Read the audit log and queue deliveries, advancing the cursor in the same transaction.
 
-Whoever dies in between leaves both as they were. The sequencer's order has no gaps, so nothing is passed
-over, and an entry that is read twice is told once: each message's id follows from its entry.
+A crash leaves both unchanged. Sequenced events have no gaps, so none is skipped. Message IDs are
+derived from events, so an event that is read twice is delivered once.
 """
 
 from collections.abc import Collection, Iterator
@@ -24,15 +24,15 @@ from integrations.notifications.occasions import occasions_of
 from integrations.notifications.registry import kinds_of_events, usual_kinds
 
 BATCH: Final = 500
-"""Entries of one transaction."""
+"""Audit events per transaction."""
 MORNING: Final = 8
-"""The hour at which daily lists leave, where their reader is."""
+"""The hour at which daily digests are sent, in the recipient's time zone."""
 
 
 def read_more() -> int:
-    """Read the next sealed entries, at most ``BATCH``; return how many that were.
+    """Process up to ``BATCH_SIZE`` sealed events and return how many were read.
 
-    Whoever reads already keeps others away; they return 0.
+    Returns 0 if another process holds the cursor.
     """
     with transaction.atomic():
         cursor = LogCursor.objects.select_for_update(skip_locked=True).first()
@@ -43,135 +43,147 @@ def read_more() -> int:
         end = min(start + BATCH, tree.size)
         if end <= start:
             return 0
-        range_ = Event.objects.filter(leaf__idx__gte=start, leaf__idx__lt=end)
-        events = range_.filter(type__in=list(kinds_of_events())).order_by("leaf__idx")
+        batch = Event.objects.filter(leaf__idx__gte=start, leaf__idx__lt=end)
+        events = batch.filter(type__in=list(kinds_of_events())).order_by("leaf__idx")
         tell(occasions_of(events))
         cursor.origin, cursor.size = tree.origin, end
-        last = range_.order_by("-leaf__idx").values_list("recorded_at", flat=True).first()
+        last = batch.order_by("-leaf__idx").values_list("recorded_at", flat=True).first()
         cursor.told_until = last or cursor.told_until
         cursor.save()
     return end - start
 
 
 def _after_a_restore(cursor: LogCursor) -> int:
-    """Return where to go on in a log that was opened anew: it begins with all that was told before."""
+    """Return the position to resume from in a restored log, skipping processed events."""
     later = Leaf.objects.filter(event__recorded_at__gt=cursor.told_until).order_by("idx")
     first = later.values_list("idx", flat=True).first()
     return Tree.objects.values_list("size", flat=True).get() if first is None else first
 
 
-def tell(occasions: Collection[Occasion]) -> None:
-    """Write down every message that follows from these entries."""
-    receivers = [
-        (occasion, kind, set(kind.concerns(occasion)))
-        for occasion in occasions
-        for kind in kinds_of_events()[occasion.event.type]
-        if kind.tells_of(occasion)
+def tell(contexts: Collection[Occasion]) -> None:
+    """Queue all deliveries that these events trigger."""
+    notifications = [
+        (context, kind, set(kind.concerns(context)))
+        for context in contexts
+        for kind in kinds_of_events()[context.event.type]
+        if kind.tells_of(context)
     ]
-    if not receivers:
+    if not notifications:
         return
-    personal = _personal({person for *_, people in receivers for person in people})
-    others = _others({occasion.event.project for occasion, *_ in receivers})
-    audience = Audience([*personal.values(), *others], occasions)
+    personal = _personal({user_id for *_, user_ids in notifications for user_id in user_ids})
+    project_subscriptions = _others({context.event.project for context, *_ in notifications})
+    audience = Audience([*personal.values(), *project_subscriptions], contexts)
     deliveries: list[Delivery] = []
-    for occasion, kind, people in receivers:
-        mine = [
-            personal[person]
-            for person in sorted(people & personal.keys())
-            if _wants(personal[person], kind)
-            and not (kind.tells_of_an_act and _did_it(personal[person].owner, occasion))
+    for context, kind, user_ids in notifications:
+        personal_targets = [
+            personal[user_id]
+            for user_id in sorted(user_ids & personal.keys())
+            if _wants(personal[user_id], kind)
+            and not (kind.tells_of_an_act and _did_it(personal[user_id].owner, context))
         ]
-        by_mail = {each.owner_id for each in mine}
-        more = [
-            each
-            for each in others
-            if kind.name in each.events
-            and _is_within(each, occasion)
-            and not (each.is_own_mail and each.owner_id in by_mail)
+        emailed_user_ids = {subscription.owner_id for subscription in personal_targets}
+        project_targets = [
+            subscription
+            for subscription in project_subscriptions
+            if kind.name in subscription.events
+            and _is_within(subscription, context)
+            and not (subscription.is_own_mail and subscription.owner_id in emailed_user_ids)
         ]
-        for to in (*mine, *more):
-            if audience.may_receive(to, occasion):
-                deliveries += _due(to, kind, occasion)
+        for subscription in (*personal_targets, *project_targets):
+            if audience.may_receive(subscription, context):
+                deliveries += _due(subscription, kind, context)
     Delivery.objects.bulk_create(deliveries, ignore_conflicts=True)
 
 
-def _personal(people: set[int]) -> dict[int, Subscription]:
-    """Return each person's own subscription, by account; make those that nobody has chosen anything in."""
-    own = Subscription.objects.standing().filter(only_mine=True, channel="email", owner__in=people)
-    found = {each.owner_id: each for each in own.select_related("owner")}
-    missing = User.objects.filter(
-        pk__in=people - found.keys(), kind=UserKind.PERSON, is_active=True
+def _personal(user_ids: set[int]) -> dict[int, Subscription]:
+    """Return each user's personal subscription by user ID, creating missing ones."""
+    existing = Subscription.objects.standing().filter(
+        only_mine=True, channel="email", owner__in=user_ids
     )
-    made = [personal_subscription(person) for person in missing]
-    if made:
-        Subscription.objects.bulk_create(made, ignore_conflicts=True)
-        found = {each.owner_id: each for each in own.select_related("owner")}
-    return {person: each for person, each in found.items() if each.owner.is_active}
+    by_owner = {
+        subscription.owner_id: subscription for subscription in existing.select_related("owner")
+    }
+    missing = User.objects.filter(
+        pk__in=user_ids - by_owner.keys(), kind=UserKind.PERSON, is_active=True
+    )
+    created = [personal_subscription(user) for user in missing]
+    if created:
+        Subscription.objects.bulk_create(created, ignore_conflicts=True)
+        by_owner = {
+            subscription.owner_id: subscription for subscription in existing.select_related("owner")
+        }
+    return {
+        user_id: subscription
+        for user_id, subscription in by_owner.items()
+        if subscription.owner.is_active
+    }
 
 
-def personal_subscription(person: User) -> Subscription:
-    """Return what everybody has who chose nothing: mail about what concerns them."""
-    return Subscription(owner=person, only_mine=True, channel="email", events=usual_kinds())
+def personal_subscription(user: User) -> Subscription:
+    """Return an unsaved personal email subscription with the default events."""
+    return Subscription(owner=user, only_mine=True, channel="email", events=usual_kinds())
 
 
 def _others(projects: Collection[str | None]) -> list[Subscription]:
     return list(
         Subscription.objects.standing()
-        .filter(Q(project=None) | Q(project__slug__in=[each for each in projects if each]))
+        .filter(Q(project=None) | Q(project__slug__in=[project for project in projects if project]))
         .filter(only_mine=False)
         .select_related("owner", "project")
     )
 
 
-def _wants(to: Subscription, kind: Kind) -> bool:
-    return kind.is_mandatory or kind.name in to.events
+def _wants(subscription: Subscription, kind: Kind) -> bool:
+    return kind.is_mandatory or kind.name in subscription.events
 
 
-def _did_it(person: User, occasion: Occasion) -> bool:
-    return part_of(occasion.event.facts, "actor").get("id") == person.pseudonym
+def _did_it(user: User, context: Occasion) -> bool:
+    return part_of(context.event.facts, "actor").get("id") == user.pseudonym
 
 
-def _is_within(to: Subscription, occasion: Occasion) -> bool:
-    if to.project and to.project.slug != occasion.event.project:
+def _is_within(subscription: Subscription, context: Occasion) -> bool:
+    if subscription.project and subscription.project.slug != context.event.project:
         return False
-    return to.environment_id is None or occasion.environment_id == to.environment_id
+    return (
+        subscription.environment_id is None or context.environment_id == subscription.environment_id
+    )
 
 
-def _due(to: Subscription, kind: Kind, occasion: Occasion) -> Iterator[Delivery]:
+def _due(subscription: Subscription, kind: Kind, context: Occasion) -> Iterator[Delivery]:
     now = timezone.now()
-    message_id, once = f"{occasion.event.uid}.{kind.name}", kind.once(occasion)
-    due_at = kind.due_at(occasion) or now
+    message_id, dedup_key = f"{context.event.uid}.{kind.name}", kind.once(context)
+    due_at = kind.due_at(context) or now
     if not kind.is_urgent:
-        due_at = max(due_at, next_list(to, now))
+        due_at = max(due_at, next_list(subscription, now))
     first = Delivery(
-        subscription=to,
+        subscription=subscription,
         message_id=message_id,
         kind=kind.name,
-        event_id=occasion.event.pk,
-        once=once,
-        subject=occasion.subject[:100],
+        event_id=context.event.pk,
+        once=dedup_key,
+        subject=context.subject[:100],
         due_at=due_at,
     )
     yield first
-    again = kind.reminds_after()
-    if again and to.only_mine:
+    reminder_delay = kind.reminds_after()
+    if reminder_delay and subscription.only_mine:
         yield Delivery(
-            subscription=to,
+            subscription=subscription,
             message_id=f"{message_id}.2",
             kind=kind.name,
-            event_id=occasion.event.pk,
-            once=f"{once} again" if once else "",
+            event_id=context.event.pk,
+            once=f"{dedup_key} again" if dedup_key else "",
             subject=first.subject,
-            due_at=due_at + again,
+            due_at=due_at + reminder_delay,
         )
 
 
-def next_list(to: Subscription, now: datetime) -> datetime:
-    """Return when what can wait leaves for this receiver."""
-    if to.pace == Pace.HOURLY:
+def next_list(subscription: Subscription, now: datetime) -> datetime:
+    """Return when the subscription's next non-urgent messages are sent."""
+    if subscription.pace == Pace.HOURLY:
         return now.replace(minute=0, second=0, microsecond=0) + timedelta(hours=1)
-    if to.pace == Pace.DAILY:
-        here = now.astimezone(ZoneInfo(to.owner.time_zone or "UTC"))
-        morning = here.replace(hour=MORNING, minute=0, second=0, microsecond=0)
-        return morning if morning > here else morning + timedelta(days=1)
+    if subscription.pace == Pace.DAILY:
+        local_now = now.astimezone(ZoneInfo(subscription.owner.time_zone or "UTC"))
+        morning = local_now.replace(hour=MORNING, minute=0, second=0, microsecond=0)
+        return morning if morning > local_now else morning + timedelta(days=1)
     return now

@@ -1,4 +1,4 @@
-"""What a message is made of, before a channel gives it its form."""
+"""Channel-independent notification content."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -12,17 +12,17 @@ from audit.parts import part_of
 from releases.models import ChangeRequest
 
 LONGEST_TEXT: Final = 1500
-"""Characters of what somebody typed that a message repeats; the page has it all."""
+"""Longer user text is truncated. The linked page shows all of it."""
 
 
 @dataclass(frozen=True)
 class Occasion:
-    """An entry of the log, and what it is about as that is now.
+    """An audit event with the current state of its subject.
 
     Attributes:
-        event: the entry.
-        request: the change request that it is about, if it is about one.
-        words: names and free text that belong to the entry, as far as they were not erased.
+        event: the audit event.
+        request: the event's change request, if any.
+        personal_data: the event's names and free text, unless erased.
     """
 
     event: Event
@@ -31,39 +31,39 @@ class Occasion:
 
     @property
     def data(self) -> Mapping[str, Any]:
-        """The entry's facts."""
+        """The event's data fields."""
         return part_of(self.event.facts, "data")
 
     @property
     def environment_id(self) -> int | None:
-        """The environment in which it happened, if it happened in one."""
+        """The ID of the event's environment, if any."""
         if self.request:
             return self.request.environment_id
-        about = part_of(self.event.facts, "object")
-        number = about.get("id")
-        return number if about.get("type") == "environment" and isinstance(number, int) else None
+        subject = part_of(self.event.facts, "object")
+        number = subject.get("id")
+        return number if subject.get("type") == "environment" and isinstance(number, int) else None
 
     @property
     def subject(self) -> str:
-        """What people call the thing: ``CR-12``."""
+        """The label of the event's subject, such as ``CR-12``."""
         return str(part_of(self.event.facts, "object").get("label", self.event.stream))
 
 
 @dataclass(frozen=True)
 class Message:
-    """Plain text throughout: each channel escapes what its receivers would read as something else.
+    """A plain-text notification. Each channel applies its own escaping.
 
     Attributes:
-        id: the same however often it is sent.
-        kind: which file of ``kinds`` composed it.
+        id: unchanged across retries.
+        kind: the name of the notification type.
         title: one line.
-        text: a sentence or two.
-        facts: names and values, the most important first.
-        url: the page that it leads to.
-        action: what one does there; never a signature.
-        thread: messages about the same thing have the same.
-        at: when it happened.
-        machine: the same for programs, without names of people.
+        text: one or two sentences.
+        facts: label and value pairs, most important first.
+        url: the page that the message links to.
+        action: the link's label. A link never approves anything.
+        thread: shared by messages about the same subject.
+        at: when the event happened.
+        payload: machine-readable content without personal data.
     """
 
     id: str
@@ -80,15 +80,15 @@ class Message:
 
 
 def one_line(text: str) -> str:
-    """Return it without line ends and other control characters, which a header would obey."""
-    return " ".join("".join(c if c.isprintable() else " " for c in text).split())
+    """Remove line breaks and control characters, which would allow header injection."""
+    return " ".join("".join(char if char.isprintable() else " " for char in text).split())
 
 
-def shortened(text: str, most: int = LONGEST_TEXT) -> str:
-    """Return its beginning."""
-    return text if len(text) <= most else f"{text[: most - 1]}…"
+def shortened(text: str, max_length: int = LONGEST_TEXT) -> str:
+    """Truncate the text with an ellipsis."""
+    return text if len(text) <= max_length else f"{text[: max_length - 1]}…"
 
 
 def page(path: str) -> str:
-    """Return the whole address of a page."""
+    """Return the absolute URL of a path."""
     return f"{settings.PUBLIC_URL.rstrip('/')}{path}"

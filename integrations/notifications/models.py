@@ -1,4 +1,4 @@
-"""Who is told of what, every message that was due to them, and how far the log has been read."""
+"""Subscriptions, their deliveries, and the notifier's position in the audit log."""
 
 from datetime import datetime
 from typing import Any, Final
@@ -14,24 +14,24 @@ from catalog.permissions import administers
 from common.leases import unleased
 
 LONGEST_ADDRESS: Final = 1000
-"""Characters. Addresses of Power Automate are long."""
+"""Power Automate URLs are long."""
 OWN_MAIL: Final = Q(channel="email", address="")
 """Matches subscriptions that go to the email address of their owner's account."""
 
 
 class Pace(models.TextChoices):
-    """How often somebody hears of things that can wait."""
+    """How often non-urgent messages are sent."""
 
-    AT_ONCE = "at_once", "At once"
-    HOURLY = "hourly", "Once an hour, together"
-    DAILY = "daily", "Once a day, together"
+    AT_ONCE = "at_once", "Immediately"
+    HOURLY = "hourly", "Hourly digest"
+    DAILY = "daily", "Daily digest"
 
 
 class SubscriptionQuerySet(models.QuerySet["Subscription"]):
-    """Reads of subscriptions."""
+    """Queries for subscriptions."""
 
     def standing(self) -> "SubscriptionQuerySet":
-        """Return those that did not end."""
+        """Return the subscriptions that have not ended."""
         return self.filter(ended_at=None)
 
     def visible_to(self, user: User) -> "SubscriptionQuerySet":
@@ -46,7 +46,7 @@ class SubscriptionQuerySet(models.QuerySet["Subscription"]):
         )
 
     def due(self, now: datetime) -> "SubscriptionQuerySet":
-        """Return those to whom something may be sent now, and whom nobody is busy with."""
+        """Return unleased subscriptions that have messages due and are not backing off."""
         waiting = Delivery.objects.filter(
             subscription=OuterRef("pk"), state=DeliveryState.WAITING, due_at__lte=now
         )
@@ -59,25 +59,27 @@ class SubscriptionQuerySet(models.QuerySet["Subscription"]):
 
 
 class Subscription(models.Model):
-    """One receiver, and what it is told of.
+    """A destination and the notifications that it receives.
 
-    Each person has one that was made for them: by e-mail, of what concerns them. It is written down with the
-    first message or the first choice.
+    Each user has a personal email subscription, which is saved with their first message or
+    preference change.
 
     Attributes:
-        owner: who asked for it; of a personal one, whom it tells.
-        only_mine: whether it tells of what concerns its owner; otherwise of everything in its project.
-        channel: one of the files in ``channels``.
-        address: where to; empty is the owner's own e-mail address.
-        secret: file in NOTIFICATION_SECRETS_DIR: what signs, or an address that is itself a secret.
-        events: kinds of messages, by the names of their files in ``kinds``.
-        options: texts by name, for channels that take some.
-        project: empty is every project.
-        environment: empty is every environment.
-        ended_at: since when nothing is sent, and ``ended_because`` says why.
-        failures: calls in a row that came to nothing; ``trouble`` says why, ``not_before`` when the next is.
-        confirmed_at: when a message was last taken.
-        destination_set_by: who last changed or confirmed the address or secret; null means the owner.
+        owner: the creator; for a personal subscription, the recipient.
+        only_mine: whether it covers only events that involve the owner.
+        channel: the name of a notification channel.
+        address: the destination; empty for the owner's email address.
+        secret: the file in NOTIFICATION_SECRETS_DIR with a signing key, token or secret URL.
+        events: the names of the subscribed notification types.
+        options: channel-specific settings.
+        project: empty for all projects.
+        environment: empty for all environments.
+        ended_at: when it ended; ``ended_because`` gives the reason.
+        failures: consecutive failed calls; ``trouble`` is the last error, ``not_before`` the next
+            retry.
+        confirmed_at: when a message was last delivered.
+        destination_set_by: who last changed or confirmed the address or secret; null means the
+            owner.
         paused_at: when that user lost access; nothing is sent until a project admin confirms it.
     """
 
@@ -126,7 +128,7 @@ class Subscription(models.Model):
             models.Index(
                 fields=["project"],
                 condition=Q(only_mine=False, ended_at=None),
-                name="subscriptions_of_a_project",  # the reader of the log
+                name="subscriptions_of_a_project",  # used by the log reader
             ),
         ]
 
@@ -140,41 +142,41 @@ class Subscription(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The stream of its events."""
+        """The audit stream of this subscription."""
         return f"subscription/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry: no address, which may be a person's or a secret."""
+        """The reference in audit events. Omits the address, which may be personal or secret."""
         return {"type": "subscription", "id": self.pk, "label": str(self)}
 
     @property
     def audit_project(self) -> str | None:
-        """The project's slug, if it is of one."""
+        """The project's slug, if there is a project."""
         return self.project.slug if self.project else None
 
 
 class DeliveryState(models.TextChoices):
-    """What became of a message."""
+    """The outcome of a delivery."""
 
     WAITING = "waiting", "Waiting"
     SENT = "sent", "Sent"
-    NOT_NEEDED = "not_needed", "Not needed any more"
-    GIVEN_UP = "given_up", "Given up"
+    NOT_NEEDED = "not_needed", "Skipped"
+    GIVEN_UP = "given_up", "Failed"
 
 
 class Delivery(models.Model):
-    """One message to one receiver. Its words are composed when it leaves, from what is true then.
+    """One message to one destination. The content is built at send time from current data.
 
     Attributes:
-        message_id: under which the receiver knows it, however often it comes.
-        kind: the file in ``kinds`` that composes it; ``test`` is of no event.
-        event_id: the entry of the log that it tells of.
-        once: what it may be told once only, such as ``CR-12``; empty if each event is news.
-        subject: what it is about, as people quote it.
-        due_at: when it may leave.
-        together: the message that it left in, or will: one may tell of many.
-        answer: what the receiver said last, or why it did not leave.
+        message_id: the ID that the recipient sees; unchanged across retries.
+        kind: the notification type, or ``test``.
+        event_id: the audit event that triggered it.
+        once: the deduplication key, such as ``CR-12``; empty to notify for every event.
+        subject: the label of the event's subject.
+        due_at: the earliest send time.
+        together: the ID of the message or digest that it is sent in.
+        answer: the last response, or why it was not sent.
     """
 
     subscription = models.ForeignKey(Subscription, models.CASCADE, related_name="deliveries")
@@ -220,7 +222,7 @@ class Delivery(models.Model):
 
 
 class LogCursor(models.Model):
-    """How far the log has been read for messages: the first ``size`` leaves of the log ``origin``."""
+    """The notifier's position: it has processed the first ``size`` leaves of log ``origin``."""
 
     id = models.SmallIntegerField(primary_key=True, default=1)
     origin = models.TextField(blank=True)

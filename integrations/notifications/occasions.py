@@ -1,4 +1,4 @@
-"""Entries of the log with what they are about; a constant number of queries for any number of them."""
+"""Load the context of audit events in a constant number of queries."""
 
 from collections.abc import Iterable
 
@@ -10,22 +10,22 @@ from releases.models import ChangeRequest
 
 
 def occasions_of(events: Iterable[Event]) -> list[Occasion]:
-    """Return them in the order of the events, as things are now."""
-    listed = list(events)
-    numbers = {event.pk: _number_of(event) for event in listed}
+    """Return each event with its subject's current state, in the same order."""
+    event_list = list(events)
+    numbers = {event.pk: _number_of(event) for event in event_list}
     requests = (
         ChangeRequest.objects.select_related("project", "environment", "release", "requested_by")
         .prefetch_related("contributors", "approvals")
         .in_bulk([number for number in set(numbers.values()) if number is not None])
     )
-    words = disclosed(list(numbers)) if listed else {}
+    personal_data = disclosed(list(numbers)) if event_list else {}
     return [
-        Occasion(event, requests.get(numbers[event.pk] or 0), words.get(event.pk, {}))
-        for event in listed
+        Occasion(event, requests.get(numbers[event.pk] or 0), personal_data.get(event.pk, {}))
+        for event in event_list
     ]
 
 
 def _number_of(event: Event) -> int | None:
-    about = part_of(event.facts, "object")
-    number = about.get("id")
-    return number if about.get("type") == "change-request" and isinstance(number, int) else None
+    subject = part_of(event.facts, "object")
+    number = subject.get("id")
+    return number if subject.get("type") == "change-request" and isinstance(number, int) else None

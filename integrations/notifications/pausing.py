@@ -23,17 +23,17 @@ PAUSED_MESSAGE: Final = (
 
 
 def pause_after_access_removed(project_ids: Collection[int]) -> None:
-    """Pause what a change of memberships, teams or accounts has orphaned."""
+    """Pause the subscriptions orphaned by a change to memberships, teams or accounts."""
     # Administrators need no membership, so their deactivation names no project.
     affected = Q(project__in=project_ids) | ~Exists(_authors().filter(is_active=True))
     _pause(_orphaned().filter(affected))
 
 
 def check_destination(subscription: Subscription) -> bool:
-    """Return whether anything may be sent there now, and pause the subscription if not.
+    """Return whether messages may be sent, and pause the subscription if not.
 
-    This catches access that ends without a change of grants: a membership that has expired but was not
-    swept yet, or an administrator who was demoted.
+    This catches access that ends without a change of grants, such as an expired membership that was
+    not cleaned up yet or a demoted administrator.
     """
     if subscription.paused_at:
         return False
@@ -56,7 +56,7 @@ def _authors() -> Any:
 
 
 def _orphaned() -> SubscriptionQuerySet:
-    """Return the running subscriptions whose destination was chosen by someone without access."""
+    """Return the active subscriptions whose destination was chosen by a user without access."""
     is_admin = _authors().filter(Q(is_superuser=True) | Q(kind=UserKind.SYSTEM), is_active=True)
     is_member = ProjectUserObjectPermission.objects.with_permission(
         Permission.VIEW_PROJECT.codename

@@ -1,4 +1,4 @@
-"""Who decides what a receiver is told of."""
+"""Permission checks for subscriptions."""
 
 from catalog.errors import NotPermitted
 from catalog.models import Project, User
@@ -7,28 +7,29 @@ from integrations.notifications.models import Subscription
 
 
 def require_to_tell(project: Project | None, by: User) -> None:
-    """Let others than oneself be told of a project, or of every project.
+    """Check that the user can send a project's notifications to other destinations.
 
     Raises:
-        NotPermitted: without ``manage_project`` there; of every project, only an administrator decides.
+        NotPermitted: the user lacks ``manage_project``, or is not an administrator and no project
+            is given.
     """
     if project is not None:
         require(Permission.MANAGE_PROJECT, by, project)
     elif not administers(by):
         raise NotPermitted(
-            "What others are told of every project, administrators of the portal decide. Name a project that "
-            "you manage, or take e-mail for yourself."
+            "Only administrators can send notifications for all projects to other destinations. "
+            "Select a project that you manage, or use your own email address."
         )
 
 
 def require_hold_on(subscription: Subscription, by: User) -> None:
-    """Let one's own be changed, and those of projects that one manages.
+    """Check that the user owns the subscription or manages its project.
 
     Raises:
-        NotPermitted: it is another person's.
+        NotPermitted: the user does neither, or it is another user's personal subscription.
     """
     if subscription.owner_id == by.pk:
         return
     if subscription.only_mine:
-        raise NotPermitted("What somebody hears of their own things, they decide themselves.")
+        raise NotPermitted("You cannot change another user's personal notifications.")
     require_to_tell(subscription.project, by)

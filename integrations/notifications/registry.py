@@ -1,4 +1,4 @@
-"""Finds the kinds of messages and the channels: every file in their folders, and every ticket system."""
+"""Discover notification types and channels, including ticket systems."""
 
 from collections.abc import Mapping
 from functools import cache
@@ -12,22 +12,25 @@ from integrations.tickets import systems
 
 @cache
 def known_kinds() -> Mapping[str, Kind]:
-    """Return them by name, in the order of lists."""
-    found: list[Kind] = [module.KIND for module in load_modules(kinds)]
-    return {each.name: each for each in sorted(found, key=lambda each: each.position)}
+    """Return the notification types by name, in display order."""
+    types: list[Kind] = [module.KIND for module in load_modules(kinds)]
+    return {kind.name: kind for kind in sorted(types, key=lambda kind: kind.position)}
 
 
 @cache
 def known_channels() -> Mapping[str, Channel]:
-    """Return them by name, in the order of lists."""
+    """Return the channels by name, in display order."""
     modules = load_modules(channels) + load_subpackage_modules(systems, "channel")
-    found: list[Channel] = [module.CHANNEL for module in modules]
-    return {each.name: each for each in sorted(found, key=lambda each: each.position)}
+    discovered: list[Channel] = [module.CHANNEL for module in modules]
+    return {
+        channel.name: channel
+        for channel in sorted(discovered, key=lambda channel: channel.position)
+    }
 
 
 @cache
 def kinds_of_events() -> Mapping[str, tuple[Kind, ...]]:
-    """Return, for each event of the log, which messages may tell of it."""
+    """Return the notification types that each audit event type can trigger."""
     events = {str(event) for kind in known_kinds().values() for event in kind.events}
     return {
         event: tuple(kind for kind in known_kinds().values() if event in kind.events)
@@ -36,5 +39,5 @@ def kinds_of_events() -> Mapping[str, tuple[Kind, ...]]:
 
 
 def usual_kinds() -> list[str]:
-    """Return what people are told unless they choose otherwise."""
+    """Return the names of the notification types that are enabled by default."""
     return [name for name, kind in known_kinds().items() if kind.is_usual]

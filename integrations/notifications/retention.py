@@ -1,4 +1,4 @@
-"""Deliveries go when their time is over."""
+"""Delete deliveries after their retention period."""
 
 from datetime import datetime
 
@@ -9,13 +9,13 @@ from audit.privacy.retention import RetentionClass
 from integrations.notifications.models import Delivery, DeliveryState
 
 
-def prune_messages(_kept: RetentionClass, before: datetime, most: int) -> Pruned:
-    """Remove the oldest; what waits to be sent stays, and so does what a hold is on."""
-    old = Delivery.objects.filter(created_at__lt=before).exclude(state=DeliveryState.WAITING)
-    old = old.exclude(subscription__owner__pseudonym__in=under_hold(HoldKind.SUBJECT))
-    old = old.exclude(
+def prune_messages(_retention_class: RetentionClass, before: datetime, limit: int) -> Pruned:
+    """Delete the oldest deliveries, except queued ones and those under a legal hold."""
+    expired = Delivery.objects.filter(created_at__lt=before).exclude(state=DeliveryState.WAITING)
+    expired = expired.exclude(subscription__owner__pseudonym__in=under_hold(HoldKind.SUBJECT))
+    expired = expired.exclude(
         subject__in=[f"CR-{number}" for number in under_hold(HoldKind.CHANGE_REQUEST)]
     )
-    chosen = list(old.order_by("pk").values_list("pk", flat=True)[:most])
-    number, _ = Delivery.objects.filter(pk__in=chosen).delete()
+    ids = list(expired.order_by("pk").values_list("pk", flat=True)[:limit])
+    number, _ = Delivery.objects.filter(pk__in=ids).delete()
     return Pruned(number)

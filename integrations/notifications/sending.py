@@ -1,7 +1,7 @@
-"""Send what is due to one receiver: take the lease, send a message, write down what came of it, again.
+"""Send a subscription's due messages under a lease, recording each outcome.
 
-Which entries leave as one message is written down before it leaves, so that whoever repeats it sends the
-same one under the same id.
+The deliveries in a digest are recorded before it is sent, so that a retry sends the same message
+with the same ID.
 """
 
 from collections.abc import Sequence
@@ -31,13 +31,13 @@ from integrations.notifications.pausing import check_destination
 from integrations.notifications.registry import known_channels, known_kinds
 
 LEASE: Final = timedelta(seconds=90)
-"""Longer than any call takes."""
+"""Longer than any single request."""
 ROUNDS: Final = 200
-"""Messages under one lease; then others have their turn."""
+"""Limits one lease, so that other subscriptions get a turn."""
 MOST_JOINED: Final = 200
-"""Entries that one message lists."""
+"""The most deliveries in one digest."""
 MOST_ALONE: Final = 5
-"""So many messages within ``WINDOW`` come one by one; what is more comes as a list."""
+"""Up to this many messages per ``RATE_WINDOW`` are sent separately; more form a digest."""
 WINDOW: Final = timedelta(minutes=10)
 PAUSES: Final = (
     timedelta(seconds=5),
@@ -50,45 +50,45 @@ PAUSES: Final = (
     timedelta(hours=20),
     timedelta(hours=24),
 )
-"""After each try of one message; whoever still does not take it then never gets it by itself."""
+"""The delay after each failed attempt. After the last one, the delivery fails."""
 PATIENCE: Final = timedelta(days=4)
 LONGEST_PAUSE: Final = 300.0
-"""Seconds for which a receiver that does not answer is left alone."""
+"""The longest backoff for an unresponsive destination."""
 BACK_AGAIN: Final = 3
-"""After so many failures in a row an answer means that it is back, and what waits leaves at once."""
+"""After this many consecutive failures, a success triggers an immediate retry of the queue."""
 TEST: Final = "test"
 
 log = structlog.get_logger(__name__)
 
 
 def serve(subscription_id: int, *, worker: str) -> bool:
-    """Send what is due, unless somebody else does; return whether anything was tried.
+    """Send due messages unless another worker is doing so. Return whether any was attempted.
 
     Raises:
-        MailServerAway: no mail leaves now; whoever goes round leaves all of it for a while.
-        DatabaseError: the database does not answer; the lease runs out by itself.
+        MailServerUnavailable: the caller should pause all email.
+        DatabaseError: the database is unavailable; the lease expires automatically.
     """
     claimed = claim(subscription_id, worker=worker)
     if claimed is None:
         return False
-    turn, tried = Turn(claimed), False
+    sender, attempted = Turn(claimed), False
     try:
         for _ in range(ROUNDS):
-            if not turn.step():
+            if not sender.step():
                 break
-            tried = True
-        turn.release()
+            attempted = True
+        sender.release()
     except LeaseLost:
         log.warning("notification_lease_lost", subscription=subscription_id)
     except MailServerAway:
-        turn.release()
+        sender.release()
         raise
-    return tried
+    return attempted
 
 
 @transaction.atomic(durable=True)
 def claim(subscription_id: int, *, worker: str) -> Subscription | None:
-    """Take the lease; None when another holds it or nothing is due."""
+    """Acquire the lease. Return None if another worker holds it or nothing is due."""
     due = Subscription.objects.due(timezone.now()).select_for_update(skip_locked=True, of=("self",))
     claimed = due.filter(pk=subscription_id).select_related("owner").first()
     if claimed is None:
@@ -98,18 +98,18 @@ def claim(subscription_id: int, *, worker: str) -> Subscription | None:
 
 
 class Turn:
-    """One sender's time with one receiver. No transaction is open while anything is sent."""
+    """Sends messages for one leased subscription, with no transaction open during a send."""
 
     def __init__(self, subscription: Subscription) -> None:
         self._to = subscription
         self._lease = Lease(subscription, LEASE)
 
     def step(self) -> bool:
-        """Send one message; False when there is nothing to do now.
+        """Send one message. Return False if there is nothing to send now.
 
         Raises:
-            LeaseLost: another one sends to it.
-            MailServerAway: no mail leaves now.
+            LeaseLost: another worker took over the subscription.
+            MailServerUnavailable: no email can be sent now.
         """
         self._renew()
         channel = known_channels().get(self._to.channel)
@@ -117,168 +117,176 @@ class Turn:
             return False
         if not check_destination(self._to):
             return False
-        chosen = self._choose(channel)
-        if not chosen:
+        deliveries = self._choose(channel)
+        if not deliveries:
             return False
-        messages = self._compose(chosen)
+        messages = self._compose(deliveries)
         if not messages:
-            return True  # nothing of it was true any more
+            return True  # none of the messages was still relevant
         self._try(
-            channel, messages, [each for each in chosen if each.state == DeliveryState.WAITING]
+            channel,
+            messages,
+            [delivery for delivery in deliveries if delivery.state == DeliveryState.WAITING],
         )
         return True
 
-    def _try(self, channel: Channel, messages: list[Message], here: Sequence[Delivery]) -> None:
+    def _try(self, channel: Channel, messages: list[Message], pending: Sequence[Delivery]) -> None:
         try:
-            said = _leave(channel, self._to, messages, here[0].together)
-        except MailServerAway as trouble:
-            self._write(trouble=trouble.sentence)
+            response = _leave(channel, self._to, messages, pending[0].together)
+        except MailServerAway as error:
+            self._write(trouble=error.sentence)
             raise
-        except Away as trouble:
-            self._later(here, trouble)
-        except Refused as refusal:
-            self._end(here, DeliveryState.GIVEN_UP, refusal.sentence)
-            self._write(trouble=refusal.sentence)
+        except Away as error:
+            self._later(pending, error)
+        except Refused as rejection:
+            self._end(pending, DeliveryState.GIVEN_UP, rejection.sentence)
+            self._write(trouble=rejection.sentence)
         except Gone as gone:
             self._gone(gone)
         else:
-            self._sent(here, said)
+            self._sent(pending, response)
 
     def release(self) -> None:
-        """Give the lease back."""
+        """Release the lease."""
         self._lease.release()
 
-    # ── which ────────────────────────────────────────────────────────────────────────────────────
-
     def _choose(self, channel: Channel) -> list[Delivery]:
-        """Return the entries of the next message, which from now on stay together."""
+        """Select the deliveries for the next message. They stay grouped on retries."""
         now = timezone.now()
         due = self._waiting().filter(due_at__lte=now).order_by("pk")
-        begun = due.exclude(together="").first()
-        if begun:
-            return list(due.filter(together=begun.together))
-        first = list(due[:MOST_JOINED])
-        if not first:
+        started = due.exclude(together="").first()
+        if started:
+            return list(due.filter(together=started.together))
+        candidates = list(due[:MOST_JOINED])
+        if not candidates:
             return []
-        urgent = next((each for each in first if _is_urgent(each)), None)
+        urgent = next((delivery for delivery in candidates if _is_urgent(delivery)), None)
         if urgent or not channel.joins:
-            return self._keep_together([urgent or first[0]])
-        return self._list(first)
+            return self._keep_together([urgent or candidates[0]])
+        return self._list(candidates)
 
-    def _list(self, first: list[Delivery]) -> list[Delivery]:
-        """Return one of them, all of them, or none while too many left lately."""
+    def _list(self, candidates: list[Delivery]) -> list[Delivery]:
+        """Return one delivery, a digest of all, or none while the rate limit applies."""
         if self._to.pace != Pace.AT_ONCE:
-            return self._keep_together(first)
-        lately = self._sent_since(timezone.now() - WINDOW)
-        if len(lately) + len(first) <= MOST_ALONE:
-            return self._keep_together(first[:1])
-        if len(lately) < MOST_ALONE:
-            return self._keep_together(first)
+            return self._keep_together(candidates)
+        recent = self._sent_since(timezone.now() - WINDOW)
+        if len(recent) + len(candidates) <= MOST_ALONE:
+            return self._keep_together(candidates[:1])
+        if len(recent) < MOST_ALONE:
+            return self._keep_together(candidates)
         urgent = [name for name, kind in known_kinds().items() if kind.is_urgent]
         later = self._waiting().filter(due_at__lte=timezone.now()).exclude(kind__in=[*urgent, TEST])
-        later.update(due_at=min(lately) + WINDOW)
+        later.update(due_at=min(recent) + WINDOW)
         return []
 
-    def _keep_together(self, chosen: list[Delivery]) -> list[Delivery]:
-        first = chosen[0].message_id
-        together = first if len(chosen) == 1 else f"list.{first}"[:80]
-        Delivery.objects.filter(pk__in=[each.pk for each in chosen]).update(together=together)
-        for each in chosen:
-            each.together = together
-        return chosen
+    def _keep_together(self, deliveries: list[Delivery]) -> list[Delivery]:
+        first = deliveries[0].message_id
+        group_id = first if len(deliveries) == 1 else f"list.{first}"[:80]
+        Delivery.objects.filter(pk__in=[delivery.pk for delivery in deliveries]).update(
+            together=group_id
+        )
+        for delivery in deliveries:
+            delivery.together = group_id
+        return deliveries
 
-    def _sent_since(self, moment: datetime) -> list[datetime]:
-        """Return when messages left lately, each once."""
-        sent = self._to.deliveries.filter(state=DeliveryState.SENT, done_at__gt=moment)
+    def _sent_since(self, since: datetime) -> list[datetime]:
+        """Return the send time of each recent message, counting a digest once."""
+        sent = self._to.deliveries.filter(state=DeliveryState.SENT, done_at__gt=since)
         pairs = sent.order_by().values_list("together", "done_at").distinct()[: 10 * MOST_ALONE]
         return [at for at in dict(pairs).values() if at is not None]
 
-    # ── what ─────────────────────────────────────────────────────────────────────────────────────
-
-    def _compose(self, chosen: Sequence[Delivery]) -> list[Message]:
-        """Return the messages that are still true; the others need no sending."""
-        events = Event.objects.filter(pk__in=[each.event_id for each in chosen if each.event_id])
-        occasions = {each.event.pk: each for each in occasions_of(events)}
-        audience = Audience([self._to], occasions.values())
+    def _compose(self, deliveries: Sequence[Delivery]) -> list[Message]:
+        """Build the messages that are still relevant, and mark the other deliveries as skipped."""
+        events = Event.objects.filter(
+            pk__in=[delivery.event_id for delivery in deliveries if delivery.event_id]
+        )
+        contexts = {context.event.pk: context for context in occasions_of(events)}
+        audience = Audience([self._to], contexts.values())
         messages = []
-        for each in chosen:
-            if each.kind == TEST:
-                messages.append(test_message(each))
+        for delivery in deliveries:
+            if delivery.kind == TEST:
+                messages.append(test_message(delivery))
                 continue
-            occasion, kind = occasions.get(each.event_id or 0), known_kinds().get(each.kind)
-            person = self._to.owner_id if self._to.only_mine else None
-            if occasion is None or kind is None:
-                self._end([each], DeliveryState.GIVEN_UP, "This version knows no such message.")
-            elif not audience.may_receive(self._to, occasion):
-                self._end([each], DeliveryState.NOT_NEEDED, "The receiver may not see it any more.")
-            elif not kind.still_holds(occasion, person):
-                self._end([each], DeliveryState.NOT_NEEDED, "It was not true any more.")
+            context, kind = contexts.get(delivery.event_id or 0), known_kinds().get(delivery.kind)
+            user_id = self._to.owner_id if self._to.only_mine else None
+            if context is None or kind is None:
+                self._end(
+                    [delivery],
+                    DeliveryState.GIVEN_UP,
+                    "This Gatehouse version does not support this notification type.",
+                )
+            elif not audience.may_receive(self._to, context):
+                self._end(
+                    [delivery],
+                    DeliveryState.NOT_NEEDED,
+                    "The recipient no longer has access to the project.",
+                )
+            elif not kind.still_holds(context, user_id):
+                self._end(
+                    [delivery], DeliveryState.NOT_NEEDED, "The message was no longer relevant."
+                )
             else:
-                messages.append(kind.compose(occasion, each.message_id))
+                messages.append(kind.compose(context, delivery.message_id))
         return messages
 
-    # ── what came of it ──────────────────────────────────────────────────────────────────────────
-
-    def _sent(self, chosen: Sequence[Delivery], said: str) -> None:
-        was_away = self._to.failures >= BACK_AGAIN
-        self._end(chosen, DeliveryState.SENT, said)
+    def _sent(self, deliveries: Sequence[Delivery], response: str) -> None:
+        was_down = self._to.failures >= BACK_AGAIN
+        self._end(deliveries, DeliveryState.SENT, response)
         self._write(failures=0, trouble="", not_before=None, confirmed_at=timezone.now())
-        if was_away:
+        if was_down:
             self._waiting().filter(tries__gt=0).update(due_at=timezone.now())
 
-    def _later(self, chosen: Sequence[Delivery], trouble: Away) -> None:
-        now, tries = timezone.now(), chosen[0].tries + 1
+    def _later(self, deliveries: Sequence[Delivery], error: Away) -> None:
+        now, tries = timezone.now(), deliveries[0].tries + 1
         if tries > len(PAUSES):
-            self._end(chosen, DeliveryState.GIVEN_UP, trouble.sentence)
+            self._end(deliveries, DeliveryState.GIVEN_UP, error.sentence)
         else:
-            pause = jitter(PAUSES[tries - 1].total_seconds())
-            self._rows(chosen).update(
+            delay = jitter(PAUSES[tries - 1].total_seconds())
+            self._rows(deliveries).update(
                 tries=tries,
-                answer=trouble.sentence,
-                due_at=now + timedelta(seconds=max(pause, trouble.wait or 0)),
+                answer=error.sentence,
+                due_at=now + timedelta(seconds=max(delay, error.wait or 0)),
             )
         self._waiting().filter(created_at__lt=now - PATIENCE).update(
-            state=DeliveryState.GIVEN_UP, done_at=now, answer=trouble.sentence
+            state=DeliveryState.GIVEN_UP, done_at=now, answer=error.sentence
         )
         failures = self._to.failures + 1
-        pause = jitter(backoff(failures, initial=2, maximum=LONGEST_PAUSE))
-        seconds = pause if trouble.wait is None else trouble.wait
+        delay = jitter(backoff(failures, initial=2, maximum=LONGEST_PAUSE))
+        seconds = delay if error.wait is None else error.wait
         self._write(
             failures=failures,
-            trouble=trouble.sentence,
+            trouble=error.sentence,
             not_before=now + timedelta(seconds=seconds),
         )
         log.warning("notification_waits", subscription=self._to.pk, failures=failures)
 
-    def _gone(self, gone: Gone) -> None:
+    def _gone(self, error: Gone) -> None:
         with transaction.atomic(durable=True):
             locked = self._lease.lock()
-            why = f"The receiver is gone. {gone.sentence}"
-            end(locked, why=why, by=the_portal())
+            reason = f"The destination no longer exists. {error.sentence}"
+            end(locked, why=reason, by=the_portal())
 
-    def _end(self, chosen: Sequence[Delivery], state: DeliveryState, answer: str) -> None:
-        changes: dict[str, Any] = {"state": state, "done_at": timezone.now(), "answer": answer}
+    def _end(self, deliveries: Sequence[Delivery], state: DeliveryState, response: str) -> None:
+        changes: dict[str, Any] = {"state": state, "done_at": timezone.now(), "answer": response}
         if state == DeliveryState.NOT_NEEDED:
-            changes["once"] = ""  # when it becomes true again, it is news
+            changes["once"] = ""  # notify again if the condition recurs
         if state in {DeliveryState.SENT, DeliveryState.GIVEN_UP}:
-            changes["tries"] = chosen[0].tries + 1
-        self._rows(chosen).update(**changes)
-        for each in chosen:
-            each.state = state
-
-    # ── the rows ─────────────────────────────────────────────────────────────────────────────────
+            changes["tries"] = deliveries[0].tries + 1
+        self._rows(deliveries).update(**changes)
+        for delivery in deliveries:
+            delivery.state = state
 
     def _waiting(self) -> QuerySet[Delivery]:
         return self._to.deliveries.filter(state=DeliveryState.WAITING)
 
-    def _rows(self, chosen: Sequence[Delivery]) -> QuerySet[Delivery]:
-        return Delivery.objects.filter(pk__in=[each.pk for each in chosen])
+    def _rows(self, deliveries: Sequence[Delivery]) -> QuerySet[Delivery]:
+        return Delivery.objects.filter(pk__in=[delivery.pk for delivery in deliveries])
 
     def _is_paused(self) -> bool:
         return self._to.not_before is not None and self._to.not_before > timezone.now()
 
     def _renew(self) -> None:
-        """Keep the lease, and see what was changed since."""
+        """Renew the lease and reload the subscription."""
         self._lease.renew()
         self._to = Subscription.objects.select_related("owner").get(pk=self._to.pk)
 
@@ -289,12 +297,12 @@ class Turn:
 
 
 def test_message(delivery: Delivery) -> Message:
-    """Return what a test sends."""
+    """Build the test message."""
     return Message(
         id=delivery.message_id,
         kind=TEST,
-        title="A test message from Gatehouse",
-        text="Somebody asked for it, to see whether messages arrive here. They do.",
+        title="Test message from Gatehouse",
+        text="Notifications to this destination are working.",
         url=page("/"),
         at=delivery.created_at,
         action="Open Gatehouse",
@@ -307,9 +315,11 @@ def _is_urgent(delivery: Delivery) -> bool:
     return delivery.kind == TEST or (kind is not None and kind.is_urgent)
 
 
-def _leave(channel: Channel, to: Subscription, messages: Sequence[Message], joined_id: str) -> str:
-    """Let it leave, or let the demo keep it."""
+def _leave(
+    channel: Channel, subscription: Subscription, messages: Sequence[Message], joined_id: str
+) -> str:
+    """Send the messages, or pass them to the demo's local mailbox."""
     if settings.MESSAGES_STAY_IN:
-        keep = import_string(settings.MESSAGES_STAY_IN)
-        return str(keep(channel, to, messages))
-    return channel.send(to, messages, joined_id=joined_id)
+        store_locally = import_string(settings.MESSAGES_STAY_IN)
+        return str(store_locally(channel, subscription, messages))
+    return channel.send(subscription, messages, joined_id=joined_id)

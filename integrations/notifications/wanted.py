@@ -1,4 +1,4 @@
-"""Check what somebody wants of a subscription."""
+"""Validate and describe subscriptions."""
 
 from collections.abc import Iterable
 
@@ -9,59 +9,63 @@ from integrations.notifications.registry import known_channels, known_kinds
 
 
 def channel_named(name: str) -> Channel:
-    """Return the channel.
+    """Return the channel with this name.
 
     Raises:
-        InvalidInput: there is none.
+        InvalidInput: the channel does not exist.
     """
-    found = known_channels().get(name)
-    if found is None:
-        raise InvalidInput.of("channel", f"Use one of {', '.join(known_channels())}.")
-    return found
+    channel = known_channels().get(name)
+    if channel is None:
+        raise InvalidInput.of(
+            "channel", f"Unknown channel. Use one of {', '.join(known_channels())}."
+        )
+    return channel
 
 
-def check(wanted: Subscription) -> None:
-    """Let it be saved.
+def check(subscription: Subscription) -> None:
+    """Validate a subscription and normalize its events.
 
     Raises:
-        InvalidInput: names the field and says what would do.
+        InvalidInput: a field is invalid.
     """
-    if len(wanted.address) > LONGEST_ADDRESS:
+    if len(subscription.address) > LONGEST_ADDRESS:
         raise InvalidInput.of("address", f"Use at most {LONGEST_ADDRESS} characters.")
-    if wanted.pace not in Pace.values:
-        raise InvalidInput.of("pace", f"Use one of {', '.join(Pace.values)}.")
-    channel = channel_named(wanted.channel)
-    channel.check(wanted)
-    if wanted.pace != Pace.AT_ONCE and not channel.joins:
-        raise InvalidInput.of("pace", f"{channel.title} gets each message by itself, at once.")
-    wanted.events = known(wanted.events)
-    if not wanted.events and not wanted.only_mine:
-        raise InvalidInput.of("events", f"Name at least one of {', '.join(known_kinds())}.")
-    if wanted.environment and wanted.environment.project_id != wanted.project_id:
-        raise InvalidInput.of("environment", "Name the project that this environment belongs to.")
+    if subscription.pace not in Pace.values:
+        raise InvalidInput.of("pace", f"Unknown frequency. Use one of {', '.join(Pace.values)}.")
+    channel = channel_named(subscription.channel)
+    channel.check(subscription)
+    if subscription.pace != Pace.AT_ONCE and not channel.joins:
+        raise InvalidInput.of(
+            "pace", f"{channel.title} does not support digests. Each message is sent immediately."
+        )
+    subscription.events = known(subscription.events)
+    if not subscription.events and not subscription.only_mine:
+        raise InvalidInput.of("events", f"Select at least one of {', '.join(known_kinds())}.")
+    if subscription.environment and subscription.environment.project_id != subscription.project_id:
+        raise InvalidInput.of("environment", "Select the project that this environment belongs to.")
 
 
 def known(events: Iterable[str]) -> list[str]:
-    """Return the kinds of messages, each once and in the order of lists.
+    """Return the distinct notification type names in display order.
 
     Raises:
-        InvalidInput: one of them is none.
+        InvalidInput: a name is unknown.
     """
-    named = set(events)
-    if unknown := sorted(named - known_kinds().keys()):
+    requested = set(events)
+    if unknown := sorted(requested - known_kinds().keys()):
         raise InvalidInput.of(
             "events",
-            f"There is no {unknown[0]!r:.60}; the kinds are {', '.join(known_kinds())}.",
+            f"Unknown event {unknown[0]!r:.60}. Use one of {', '.join(known_kinds())}.",
         )
-    return [name for name in known_kinds() if name in named]
+    return [name for name in known_kinds() if name in requested]
 
 
 def in_words(subscription: Subscription) -> str:
-    """Return what it tells of, as a part of a sentence; names no people."""
+    """Describe the subscription's events and scope as a phrase without personal data."""
     kinds = ", ".join(subscription.events) or "nothing"
-    where = "of every project"
+    scope = "in all projects"
     if subscription.project:
-        where = f"of {subscription.project.slug}"
+        scope = f"in {subscription.project.slug}"
     if subscription.environment:
-        where = f"{where}/{subscription.environment.name}"
-    return f"{kinds} {'that concerns its owner' if subscription.only_mine else where}"
+        scope = f"{scope}/{subscription.environment.name}"
+    return f"{kinds} {'(personal)' if subscription.only_mine else scope}"

@@ -1,1 +1,1 @@
-"""What monitors say about something that runs: it comes in by a source, is bound, and closes again."""
+"""Alerts from monitoring systems, matched to environments and tracked until they resolve."""

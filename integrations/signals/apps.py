@@ -1,4 +1,4 @@
-"""What monitors say."""
+"""App configuration for alerts."""
 
 from django.apps import AppConfig
 
@@ -6,4 +6,4 @@ from django.apps import AppConfig
 class SignalsConfig(AppConfig):
     name = "integrations.signals"
     label = "signals"
-    verbose_name = "Signals"
+    verbose_name = "Alerts"

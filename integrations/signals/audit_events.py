@@ -1,12 +1,15 @@
-"""What can happen to sources of signals, and to signals."""
+"""Audit events for alerts and alert sources."""
 
 from audit.names import EventName
 
 
 class SignalEvent(EventName):
-    """Events of signals."""
+    """Changes to alert sources, and alerts that open or close."""
 
-    SOURCE_CREATED = "signals.source_created", "{actor} let the {object} send signals: {what}."
-    SOURCE_ENDED = "signals.source_ended", "{actor} takes no more signals from the {object}."
-    OPENED = "signals.opened", "{source} says of {object}: {title}", "warn"
-    CLOSED = "signals.closed", "{source} says of {object} that it is over: {title}", "done"
+    SOURCE_CREATED = (
+        "signals.source_created",
+        "{actor} added the {object} as an alert source: {what}.",
+    )
+    SOURCE_ENDED = "signals.source_ended", "{actor} disabled alerts from the {object}."
+    OPENED = "signals.opened", "{source} raised an alert for {object}: {title}", "warn"
+    CLOSED = "signals.closed", "The {source} alert for {object} was resolved: {title}", "done"

@@ -1,4 +1,4 @@
-"""What a signal is about: found by its labels."""
+"""Match an alert to an environment by its labels."""
 
 from collections.abc import Mapping
 from typing import Final
@@ -12,35 +12,35 @@ from integrations.signals.models import SignalSource
 PROJECT: Final = "gatehouse_project"
 ENVIRONMENT: Final = "gatehouse_environment"
 NAMESPACES: Final = ("namespace", "kube_namespace", "exported_namespace")
-"""What Prometheus, Datadog and scraped exporters call it."""
+"""The namespace label as named by Prometheus, Datadog and scraped exporters."""
 CLUSTERS: Final = ("cluster", "kube_cluster_name")
 
 
 def environment_of(source: SignalSource, labels: Mapping[str, str]) -> Environment | None:
-    """Return the environment that the labels name: by our own, or by the namespace that is its target.
+    """Return the environment named by the Gatehouse labels, or else by the target's namespace.
 
-    A source of one project only speaks of that.
+    A source that is limited to one project matches only that project's environments.
     """
     environments = Environment.objects.in_use().select_related("project")
     if source.project_id is not None:
         environments = environments.filter(project=source.project_id)
     if name := labels.get(ENVIRONMENT):
         slug = labels.get(PROJECT)
-        named = environments.filter(
+        matching = environments.filter(
             name__now_or_formerly=name, **({"project__slug": slug} if slug else {})
         )
-        return _only(named)
-    namespace = next((labels[each] for each in NAMESPACES if labels.get(each)), "")
+        return _only(matching)
+    namespace = next((labels[namespace] for namespace in NAMESPACES if labels.get(namespace)), "")
     if not namespace:
         return None
     targets = Target.objects.filter(namespace=namespace)
-    if cluster := next((labels[each] for each in CLUSTERS if labels.get(each)), ""):
-        here = targets.filter(cluster__name=cluster)
-        targets = here if here.exists() else targets
+    if cluster := next((labels[cluster] for cluster in CLUSTERS if labels.get(cluster)), ""):
+        in_cluster = targets.filter(cluster__name=cluster)
+        targets = in_cluster if in_cluster.exists() else targets
     return _only(environments.filter(target__in=targets))
 
 
 def _only(environments: "QuerySet[Environment]") -> Environment | None:
-    """Return the one; two would be a guess."""
-    found = list(environments[:2])
-    return found[0] if len(found) == 1 else None
+    """Return the only environment, or None if there are none or several."""
+    matches = list(environments[:2])
+    return matches[0] if len(matches) == 1 else None

@@ -1,21 +1,21 @@
-"""What may be refused."""
+"""Errors raised for alerts and alert sources."""
 
 from catalog.errors import InvalidInput, NotPermitted
 
 
 class SourceRefused(InvalidInput):
-    """The source cannot be like this."""
+    """The alert source's configuration is invalid."""
 
     code = "source_refused"
 
 
 class SignalRefused(InvalidInput):
-    """The body says nothing that this source's kind understands."""
+    """The payload is not valid for the source's type."""
 
     code = "signal_refused"
 
 
 class UnknownSender(NotPermitted):
-    """No source takes signals there with this token."""
+    """The source name, token or signature is invalid."""
 
     code = "unknown_sender"

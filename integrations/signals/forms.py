@@ -1,4 +1,4 @@
-"""Forms about signals. What the actions check is left to them."""
+"""Forms for alert sources. The actions validate the values."""
 
 from typing import Any
 
@@ -13,35 +13,35 @@ from integrations.signals.source import Source
 
 
 class SourceForm(forms.Form):
-    """Who is to send signals: the fields of its kind's mapping stand at the end."""
+    """A new alert source, followed by the mapping fields of its type."""
 
     name = forms.CharField(max_length=63, label="Name", widget=forms.TextInput(attrs=PLAIN_TEXT))
     project = forms.ModelChoiceField(
-        Project.objects.none(), required=False, empty_label="every project", label="Speaks of"
+        Project.objects.none(), required=False, empty_label="All projects", label="Project"
     )
     reaction = forms.ChoiceField(
-        choices=Reaction.choices, initial=Reaction.FINDING, label="What follows from a signal"
+        choices=Reaction.choices, initial=Reaction.FINDING, label="Reaction"
     )
 
     def __init__(self, source: Source, projects: "QuerySet[Project]", data: Any = None) -> None:
         super().__init__(data)
-        self.fields["project"].queryset = projects  # type: ignore[attr-defined]  # a choice of models
+        self.fields["project"].queryset = projects  # type: ignore[attr-defined]  # a ModelChoiceField
         self.ways = {**source.needs, **source.takes}
         for name, help_text in self.ways.items():
             self.fields[f"mapping_{name}"] = forms.CharField(
                 required=name in source.needs,
                 max_length=200,
-                label=f"Where {name} stands" if name != "closed" else "Words that say it is over",
+                label=f"Path to {name}" if name != "closed" else "Resolved states",
                 help_text=f"{help_text[:1].upper()}{help_text[1:]}.",
                 widget=forms.TextInput(attrs=PLAIN_TEXT),
             )
 
     @property
     def mapping(self) -> dict[str, str]:
-        """What was filled in of the mapping."""
+        """The submitted field mapping."""
         return {name: self.cleaned_data.get(f"mapping_{name}", "") for name in self.ways}
 
 
 def titles() -> list[Source]:
-    """Return the kinds in the order of a list."""
+    """Return the source types in display order."""
     return list(known_sources().values())

@@ -1,4 +1,4 @@
-"""Who may send signals, and what they said."""
+"""Alert sources and the alerts that they send."""
 
 from typing import Any, Final
 
@@ -16,38 +16,38 @@ LONGEST_KEY: Final = 200
 
 
 class Reaction(models.TextChoices):
-    """What follows from a signal about an environment. Nothing is ever approved by one."""
+    """The automatic response to an alert. A reaction never approves anything."""
 
-    NOTE = "note", "It is listed"
-    FINDING = "finding", "It opens a finding"
-    ROLLBACK = "rollback", "It opens a finding and asks for the way back"
-    RETRAINING = "retraining", "It opens a finding and asks for the model to be trained again"
+    NOTE = "note", "Record only"
+    FINDING = "finding", "Open a finding"
+    ROLLBACK = "rollback", "Open a finding and request a rollback"
+    RETRAINING = "retraining", "Open a finding and request retraining"
 
 
 class SignalSourceQuerySet(models.QuerySet["SignalSource"]):
-    """Reads of sources."""
+    """Queries for alert sources."""
 
     def standing(self) -> "SignalSourceQuerySet":
-        """Return those that may send."""
+        """Return the sources that are not disabled."""
         return self.filter(ended_at=None)
 
     def visible_to(self, user: User) -> "SignalSourceQuerySet":
-        """Return those of the projects that one sees; administrators see all."""
+        """Return the sources of projects that the user can view. Administrators see all."""
         if administers(user):
             return self
         return self.filter(project__in=Project.objects.visible_to(user))
 
 
 class SignalSource(models.Model):
-    """One monitor that may post signals.
+    """A monitoring system that can send alerts.
 
     Attributes:
-        kind: one of the files in ``sources``.
-        project: what it may speak of; empty is every project.
-        digest: SHA-256 of its token, which was shown once.
-        mapping: where in its bodies things stand, for a kind that asks.
-        reaction: what follows from what it says.
-        trouble: why its last body was not understood.
+        kind: the name of a source type in ``sources``.
+        project: limits its alerts to one project; empty for all projects.
+        digest: SHA-256 of its token.
+        mapping: payload paths, for source types that need them.
+        reaction: the automatic response to its alerts.
+        trouble: why the last payload was rejected.
     """
 
     name = models.CharField(max_length=63, unique=True, validators=[SLUG])
@@ -74,12 +74,12 @@ class SignalSource(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The stream of events about it."""
+        """The audit stream of this source."""
         return f"signal-source/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
+        """The reference to this source in audit events."""
         return {"type": "signal-source", "id": self.pk, "label": f"monitor {self.name}"}
 
     @property
@@ -89,21 +89,21 @@ class SignalSource(models.Model):
 
 
 class SignalState(models.TextChoices):
-    """Whether it still holds."""
+    """Whether an alert is still firing."""
 
     OPEN = "open", "Open"
     CLOSED = "closed", "Closed"
 
 
 class SignalQuerySet(models.QuerySet["Signal"]):
-    """Reads of signals."""
+    """Queries for alerts."""
 
     def open(self) -> "SignalQuerySet":
-        """Return those that still hold."""
+        """Return the alerts that are still firing."""
         return self.filter(state=SignalState.OPEN)
 
     def visible_to(self, user: User) -> "SignalQuerySet":
-        """Return those about projects that one sees, and of sources that one manages."""
+        """Return the alerts of the projects and sources that the user can view."""
         sources = SignalSource.objects.visible_to(user)
         return self.filter(
             Q(environment__project__in=Project.objects.visible_to(user)) | Q(source__in=sources)
@@ -111,13 +111,13 @@ class SignalQuerySet(models.QuerySet["Signal"]):
 
 
 class Signal(models.Model):
-    """One thing that a monitor said, from its beginning to its end.
+    """An alert, from when it starts firing until it is resolved.
 
     Attributes:
-        key: tells it from all others of the source that hold.
-        environment: what it is about; empty where its labels name nothing that is known here.
-        times: how often it was heard, roughly: one that is repeated is written down once a minute.
-        is_due: whether a worker still has to draw the consequences.
+        key: unique among the source's open alerts.
+        environment: empty if the labels match no environment.
+        times: roughly how often it was received; repeats are counted once a minute.
+        is_due: whether a worker still has to run the reaction.
     """
 
     source = models.ForeignKey(SignalSource, models.PROTECT, related_name="signals")
@@ -137,7 +137,7 @@ class Signal(models.Model):
     times = models.PositiveIntegerField(default=1)
     is_due = models.BooleanField(default=False)
     consequence = models.TextField(blank=True)
-    """What was done about it, or why nothing was."""
+    """The automatic reaction, or why there was none."""
     change_request = models.ForeignKey(
         ChangeRequest, models.PROTECT, null=True, blank=True, related_name="+"
     )

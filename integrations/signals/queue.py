@@ -1,4 +1,4 @@
-"""Nudges of the app: a lost one costs one sweep's interval."""
+"""Enqueue alert tasks. The periodic sweep picks up any that are lost."""
 
 from typing import Final
 
@@ -7,6 +7,6 @@ from catalog import nudges
 REACT: Final = "signals.react"
 
 
-def nudge(signal_id: int) -> None:
-    """Let a worker draw the consequences of a signal."""
-    nudges.nudge(REACT, signal_id)
+def nudge(alert_id: int) -> None:
+    """Enqueue the automatic reaction to an alert."""
+    nudges.nudge(REACT, alert_id)

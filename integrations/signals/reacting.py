@@ -1,4 +1,4 @@
-"""What a signal asks for: a rollback or a retraining. Policy and approvers still decide."""
+"""Request a rollback or retraining in response to an alert. Policies and approvals still apply."""
 
 from django.db import transaction
 
@@ -25,84 +25,91 @@ from releases.models import ChangeKind, ChangeRequest
 
 @transaction.atomic(durable=True)
 def react(signal_id: int) -> None:
-    """Open the request that the signal's source is configured for. Safe to repeat.
+    """Open the request that the alert's source is configured for. Safe to repeat.
 
-    The request and its link to the signal are committed together, so the end of the alert always finds it.
+    The request and its link to the alert are committed together, so closing the alert always finds
+    it.
     """
     due = Signal.objects.open().filter(pk=signal_id, is_due=True)
     environment = Environment.objects.filter(signals__in=due).first()
     if environment is None:
         return
     environment = locked(environment)
-    signal = due.select_for_update(of=("self",), no_key=True).select_related("source").first()
-    if signal is None:
+    alert = due.select_for_update(of=("self",), no_key=True).select_related("source").first()
+    if alert is None:
         return
-    signal.is_due = False
+    alert.is_due = False
     try:
         with transaction.atomic():
-            signal.consequence = _react(signal, environment)
+            alert.consequence = _react(alert, environment)
     except DomainError as error:
-        signal.consequence = error.sentence
-    signal.save(update_fields=["is_due", "consequence", "change_request", "retraining"])
+        alert.consequence = error.sentence
+    alert.save(update_fields=["is_due", "consequence", "change_request", "retraining"])
 
 
 @transaction.atomic(durable=True)
 def cancel_outdated_retraining(signal_id: int) -> None:
     """Withdraw a waiting retraining request if the model version that caused the alert was replaced."""
     rows = Signal.objects.select_for_update(of=("self",), no_key=True)
-    signal = rows.select_related("environment", "retraining__model__artifact").get(pk=signal_id)
-    if signal.environment is None or signal.retraining is None:
+    alert = rows.select_related("environment", "retraining__model__artifact").get(pk=signal_id)
+    if alert.environment is None or alert.retraining is None:
         return
-    subject = signal.retraining.model.artifact
-    timeline = Timeline.load(signal.environment.pk, [subject.pk])
+    subject = alert.retraining.model.artifact
+    timeline = Timeline.load(alert.environment.pk, [subject.pk])
     change = timeline.last_change()
-    if change is not None and change.deployed_at > signal.retraining.requested_at:
-        cancel_reaction(signal, reason=f"{change.label} replaced the model that caused the alert.")
-        signal.retraining = None
-        signal.save(update_fields=["consequence", "retraining"])
+    if change is not None and change.deployed_at > alert.retraining.requested_at:
+        cancel_reaction(alert, reason=f"{change.label} replaced the model that caused the alert.")
+        alert.retraining = None
+        alert.save(update_fields=["consequence", "retraining"])
 
 
-def _react(signal: Signal, environment: Environment) -> str:
+def _react(alert: Signal, environment: Environment) -> str:
     timeline = Timeline.load(environment.pk)
-    subject = find_subject(signal, environment, timeline)
-    is_rollback = signal.source.reaction == Reaction.ROLLBACK
+    subject = find_subject(alert, environment, timeline)
+    is_rollback = alert.source.reaction == Reaction.ROLLBACK
     if subject is None and not is_rollback:
         subject = _only_model(environment, timeline)
     in_progress = deployments_of(environment, subject).unfinished().first()
     if in_progress is not None:
-        signal.is_due = True  # the sweep tries again
+        alert.is_due = True  # the sweep tries again
         return f"Waiting for the deployment of CR-{in_progress.change_request_id} to finish."
-    check_cause(signal, environment, timeline, subject)
+    check_cause(alert, environment, timeline, subject)
     if is_rollback:
-        return _request_rollback(signal, environment, timeline, subject)
-    return _request_retraining(signal, subject)
+        return _request_rollback(alert, environment, timeline, subject)
+    return _request_retraining(alert, subject)
 
 
 def _request_rollback(
-    signal: Signal, environment: Environment, timeline: Timeline, subject: Artifact | None
+    alert: Signal, environment: Environment, timeline: Timeline, subject: Artifact | None
 ) -> str:
     change = timeline.last_change(None if subject is None else [subject.pk])
     if change is not None and change.kind == ChangeKind.ROLLBACK:
-        return f"{change.label} went back already: how far else, people decide."
+        return (
+            f"No automatic rollback: {change.label} was already a rollback. Roll back further "
+            "manually if needed."
+        )
     pin = pin_of(environment)
     if pin is not None and runs_in(environment.pk).number == pin.change_request_id:
-        return f"{pin.change_request.label} went back already: how far else, people decide."
+        return (
+            f"No automatic rollback: {pin.change_request.label} was already a rollback. Roll back "
+            "further manually if needed."
+        )
     release = way_back(timeline, artifact_id=subject.pk if subject else None, subject_only=True)
     if release is None or change is None:
         raise WrongMoment(
-            f"{environment.name} has no earlier good release that reverts only the change the alert is "
-            "about, so there is no way back."
+            f"No automatic rollback: {environment.name} has no earlier healthy release that "
+            "reverts only the change that the alert is about."
         )
     check_target(release, environment, change, subject)
-    portal = the_portal()
+    system_user = the_portal()
     automatic = ChangeRequest.objects.open().filter(
-        environment=environment, release=release, requested_by=portal, takes_back=None
+        environment=environment, release=release, requested_by=system_user, takes_back=None
     )
     rollback = automatic.select_for_update(no_key=True).first() or open_change_request(
-        release, environment, kind=ChangeKind.ROLLBACK, reason=_reason(signal), by=portal
+        release, environment, kind=ChangeKind.ROLLBACK, reason=_reason(alert), by=system_user
     )
-    signal.change_request = rollback
-    return f"{rollback.label} asks for the way back."
+    alert.change_request = rollback
+    return f"Rollback requested in {rollback.label}."
 
 
 def _only_model(environment: Environment, timeline: Timeline) -> Artifact:
@@ -116,17 +123,17 @@ def _only_model(environment: Environment, timeline: Timeline) -> Artifact:
     return deployed[0]
 
 
-def _request_retraining(signal: Signal, subject: Artifact | None) -> str:
+def _request_retraining(alert: Signal, subject: Artifact | None) -> str:
     model = RegisteredModel.objects.filter(artifact=subject).first()
     if model is None:
         raise WrongMoment(f"No automatic retraining: {subject} is not a model in a model registry.")
-    portal, model = the_portal(), locked(model)
-    automatic = RetrainingRequest.objects.open().filter(model=model, requested_by=portal)
-    signal.retraining = automatic.select_for_update(no_key=True).first() or open_retraining_request(
-        model, reason=_reason(signal), for_monitor=True, by=portal
+    system_user, model = the_portal(), locked(model)
+    automatic = RetrainingRequest.objects.open().filter(model=model, requested_by=system_user)
+    alert.retraining = automatic.select_for_update(no_key=True).first() or open_retraining_request(
+        model, reason=_reason(alert), for_monitor=True, by=system_user
     )
-    return f"{model.name} is to be trained again."
+    return f"Retraining requested for {model.name}."
 
 
-def _reason(signal: Signal) -> str:
-    return f"{signal.source.name} says: {signal.title}"
+def _reason(alert: Signal) -> str:
+    return f"Alert from {alert.source.name}: {alert.title}"

@@ -1,4 +1,4 @@
-"""Finds the kinds of source: every file in ``sources`` is one."""
+"""Discover the alert source types in ``sources``."""
 
 from functools import cache
 
@@ -9,11 +9,14 @@ from integrations.signals.source import Source
 
 @cache
 def known_sources() -> dict[str, Source]:
-    """Return them by name."""
-    found = [module.SOURCE for module in load_modules(sources) if hasattr(module, "SOURCE")]
-    return {each.name: each for each in sorted(found, key=lambda each: each.name)}
+    """Return the source types by name."""
+    source_types = [module.SOURCE for module in load_modules(sources) if hasattr(module, "SOURCE")]
+    return {
+        source_type.name: source_type
+        for source_type in sorted(source_types, key=lambda source_type: source_type.name)
+    }
 
 
 def choices() -> list[tuple[str, str]]:
-    """Return their names and titles."""
-    return [(each.name, each.title) for each in known_sources().values()]
+    """Return the (name, title) pairs of the source types."""
+    return [(source_type.name, source_type.title) for source_type in known_sources().values()]

@@ -1,4 +1,4 @@
-"""Bodies that a monitor signs. Its token is the secret: we know only the token's digest until it is shown."""
+"""Verify signed alert payloads. The key is the bearer token, as only its digest is stored."""
 
 import base64
 import hmac
@@ -12,20 +12,20 @@ from integrations.signals.registry import known_sources
 def check_signature(
     source: SignalSource, headers: Mapping[str, str], raw: bytes, token: str
 ) -> None:
-    """Compare the signature over the bytes as they came; one without a signature has its token only.
+    """Verify the signature of the raw body, if there is one.
 
     Raises:
-        UnknownSender: it is another one.
+        UnknownSender: the signature does not match.
     """
     kind = known_sources().get(source.kind)
-    said = headers.get(kind.signature, "") if kind is not None and kind.signature else ""
-    if not said:
+    header = headers.get(kind.signature, "") if kind is not None and kind.signature else ""
+    if not header:
         return
-    code = hmac.digest(token.encode(), raw, "sha256")
-    # Weights & Biases documents base64; receivers of others expect hex, some with the algorithm before it.
-    fitting = (base64.b64encode(code).decode(), code.hex())
-    given = said.removeprefix("sha256=").encode()
-    if not any(hmac.compare_digest(given, each.encode()) for each in fitting):
+    mac = hmac.digest(token.encode(), raw, "sha256")
+    # Weights & Biases documents base64. Other senders use hex, some with an algorithm prefix.
+    expected = (base64.b64encode(mac).decode(), mac.hex())
+    actual = header.removeprefix("sha256=").encode()
+    if not any(hmac.compare_digest(actual, candidate.encode()) for candidate in expected):
         raise UnknownSender(
-            "The body's signature does not fit: use the token as the webhook's secret, too."
+            "The signature does not match the request body. Use the source's token as the webhook secret."
         )

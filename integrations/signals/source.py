@@ -1,4 +1,4 @@
-"""What a kind of source says about itself, and what it makes of a body."""
+"""Base class and parsing helpers for alert source types."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
@@ -26,12 +26,12 @@ SEVERITIES: Final = {
     "low": Severity.LOW,
     "none": Severity.LOW,
 }
-"""What monitors write, by what it means here; anything else is medium."""
+"""Maps the severity names of monitoring systems. Unknown names count as medium."""
 
 
 @dataclass(frozen=True)
 class Heard:
-    """One signal as a body tells it."""
+    """One alert parsed from a webhook payload."""
 
     key: str
     is_open: bool
@@ -40,20 +40,20 @@ class Heard:
     link: str = ""
     labels: Mapping[str, str] = field(default_factory=dict)
     at: datetime | None = None
-    """When it began."""
+    """When the alert started firing."""
 
 
 class Source(ABC):
-    """One kind of monitor.
+    """Parses the webhooks of one type of monitoring system.
 
     Attributes:
-        name: how rows and clients name it, so it never changes.
-        title: how people read it.
-        help: what to set up there; ``{address}`` is where it posts.
-        sample: what to copy there, if there is anything; with the same ``{address}``.
-        signature: header with an HMAC-SHA256 of the body under the token, where it sends one.
-        needs: members of the mapping that somebody has to fill in, each with what it is.
-        takes: members that may be filled in.
+        name: the stable key used in the API and the database.
+        title: the display name.
+        help: setup instructions; ``{address}`` is replaced by the webhook URL.
+        sample: optional configuration to copy, with the same placeholder.
+        signature_header: the header with an HMAC-SHA256 of the body, if the system sends one.
+        required_paths: the required mapping fields and their descriptions.
+        optional_paths: the optional mapping fields and their descriptions.
     """
 
     name: str
@@ -66,31 +66,35 @@ class Source(ABC):
 
     @abstractmethod
     def read(self, body: Body, mapping: Mapping[str, str]) -> Sequence[Heard]:
-        """Return what the body says.
+        """Return the alerts in the payload.
 
         Raises:
-            SignalRefused: it is not one of this kind.
+            InvalidAlertPayload: the payload has the wrong format.
         """
 
 
-def severity_of(said: Any) -> Severity:
-    """Return what a monitor's word for it means here."""
-    return SEVERITIES.get(str(said or "").strip().lower(), Severity.MEDIUM)
+def severity_of(raw: Any) -> Severity:
+    """Convert a monitoring system's severity name."""
+    return SEVERITIES.get(str(raw or "").strip().lower(), Severity.MEDIUM)
 
 
-def moment_of(said: Any) -> datetime | None:
-    """Return a time that a monitor wrote; None if it is none, or nobody's."""
+def moment_of(raw: Any) -> datetime | None:
+    """Parse a timestamp, assuming the default time zone if it has none. None if invalid."""
     try:
-        found = parse_datetime(str(said)) if said else None
+        timestamp = parse_datetime(str(raw)) if raw else None
     except ValueError:
         return None
-    if found is None:
+    if timestamp is None:
         return None
-    return found if found.tzinfo else timezone.make_aware(found, timezone.get_default_timezone())
+    return (
+        timestamp
+        if timestamp.tzinfo
+        else timezone.make_aware(timestamp, timezone.get_default_timezone())
+    )
 
 
-def texts(said: Any) -> dict[str, str]:
-    """Return labels as plain text, whatever was sent in their place."""
-    if not isinstance(said, Mapping):
+def texts(raw: Any) -> dict[str, str]:
+    """Convert a mapping to length-limited strings. Any other value gives an empty result."""
+    if not isinstance(raw, Mapping):
         return {}
-    return {str(name)[:100]: str(value)[:500] for name, value in list(said.items())[:50]}
+    return {str(name)[:100]: str(value)[:500] for name, value in list(raw.items())[:50]}

@@ -1,4 +1,4 @@
-"""Open and close signals, with their findings and events. Called inside of an action."""
+"""Open and close alerts, with their findings and audit events. Called inside an action."""
 
 from datetime import datetime
 from itertools import count
@@ -16,75 +16,79 @@ from integrations.signals.source import Heard
 from models_registry.models import Finding, FindingState, Severity
 
 _LATER: Final = {Reaction.ROLLBACK, Reaction.RETRAINING}
-"""What a worker does, since it asks for a change of its own."""
+"""Reactions that a worker runs, because they submit a request of their own."""
 
 
-def begin(source: SignalSource, heard: Heard, now: datetime) -> Signal:
-    """Write down something new, and what follows from it."""
-    environment = environment_of(source, heard.labels)
-    signal = Signal(
+def begin(source: SignalSource, incoming: Heard, now: datetime) -> Signal:
+    """Store a new alert, open its finding and enqueue its reaction."""
+    environment = environment_of(source, incoming.labels)
+    alert = Signal(
         source=source,
-        key=heard.key[:LONGEST_KEY],
-        severity=heard.severity,
-        title=heard.title[:500].replace("\x00", ""),
-        link=heard.link if heard.link.startswith(("https://", "http://")) else "",
-        labels=dict(heard.labels),
+        key=incoming.key[:LONGEST_KEY],
+        severity=incoming.severity,
+        title=incoming.title[:500].replace("\x00", ""),
+        link=incoming.link if incoming.link.startswith(("https://", "http://")) else "",
+        labels=dict(incoming.labels),
         environment=environment,
-        started_at=min(heard.at or now, now),
+        started_at=min(incoming.at or now, now),
         heard_at=now,
         is_due=environment is not None and source.reaction in _LATER,
     )
-    signal.link = signal.link[:1000]
+    alert.link = alert.link[:1000]
     if environment is not None and source.reaction != Reaction.NOTE:
-        signal.finding = open_finding(
+        alert.finding = open_finding(
             environment,
             "alert",
-            place=_place_of(signal),
-            sentence=f"{source.name} says: {signal.title}",
-            severity=Severity(signal.severity),
-            facts={"link": signal.link, "labels": signal.labels},
+            place=_place_of(alert),
+            sentence=f"Alert from {source.name}: {alert.title}",
+            severity=Severity(alert.severity),
+            facts={"link": alert.link, "labels": alert.labels},
         )
-    signal.save(force_insert=True)
-    _record(SignalEvent.OPENED, signal)
-    if signal.is_due:
-        nudge(signal.pk)
-    return signal
+    alert.save(force_insert=True)
+    _record(SignalEvent.OPENED, alert)
+    if alert.is_due:
+        nudge(alert.pk)
+    return alert
 
 
-def _place_of(signal: Signal) -> str:
-    """Return the title, numbered where another signal that holds says the same there."""
-    place = f"{signal.title[:120]} ({signal.source.name})"
-    standing = Finding.objects.unsettled().filter(environment=signal.environment, kind="alert")
-    taken = set(standing.filter(place__startswith=place).values_list("place", flat=True))
-    numbered = (f"{place} {number}" for number in count(2))
-    return place if place not in taken else next(each for each in numbered if each not in taken)
+def _place_of(alert: Signal) -> str:
+    """Return the finding's location, numbered if another open alert has the same title."""
+    location = f"{alert.title[:120]} ({alert.source.name})"
+    open_findings = Finding.objects.unsettled().filter(environment=alert.environment, kind="alert")
+    taken = set(open_findings.filter(place__startswith=location).values_list("place", flat=True))
+    numbered = (f"{location} {number}" for number in count(2))
+    return (
+        location
+        if location not in taken
+        else next(candidate for candidate in numbered if candidate not in taken)
+    )
 
 
-def finish(signal: Signal, now: datetime, why: str) -> None:
-    """Close the signal, and cancel its reaction if that has not started."""
+def finish(alert: Signal, now: datetime, reason: str) -> None:
+    """Close the alert, and cancel its reaction if that has not started."""
     # A worker may have reacted since the caller read the row.
-    signal.refresh_from_db(
+    alert.refresh_from_db(
         fields=["is_due", "consequence", "change_request", "retraining"],
         from_queryset=Signal.objects.select_for_update(no_key=True),
     )
-    if signal.is_due:
-        signal.consequence = "No automatic reaction: the alert ended first."
-    cancel_reaction(signal, reason="The alert has ended.")
-    signal.state, signal.ended_at, signal.heard_at = SignalState.CLOSED, now, now
-    signal.is_due = False
-    signal.save()
-    if signal.finding is not None and signal.finding.state != FindingState.SETTLED:
-        close_finding(signal.finding, why)
-    _record(SignalEvent.CLOSED, signal)
+    if alert.is_due:
+        alert.consequence = "No automatic reaction: the alert ended first."
+    cancel_reaction(alert, reason="The alert has ended.")
+    alert.state, alert.ended_at, alert.heard_at = SignalState.CLOSED, now, now
+    alert.is_due = False
+    alert.save()
+    if alert.finding is not None and alert.finding.state != FindingState.SETTLED:
+        close_finding(alert.finding, reason)
+    _record(SignalEvent.CLOSED, alert)
 
 
-def _record(event: SignalEvent, signal: Signal) -> None:
+def _record(event: SignalEvent, alert: Signal) -> None:
     record(
         event,
-        subject=signal.environment or signal.source,
+        subject=alert.environment or alert.source,
         by=the_portal(),
-        source=signal.source.name,
-        title=signal.title,
-        severity=str(signal.severity),
-        signal=signal.pk,
+        source=alert.source.name,
+        title=alert.title,
+        severity=str(alert.severity),
+        signal=alert.pk,
     )

@@ -1,4 +1,4 @@
-"""What workers do for signals."""
+"""Celery tasks for alerts."""
 
 from celery import shared_task
 from django.utils import timezone
@@ -8,7 +8,7 @@ from integrations.signals.actions.let_go_silent import SILENT_AFTER, let_go_sile
 from integrations.signals.models import Signal
 from integrations.signals.queue import REACT
 from integrations.signals.reacting import cancel_outdated_retraining
-from integrations.signals.reacting import react as draw_consequences
+from integrations.signals.reacting import react as apply_reaction
 from models_registry.states import RetrainingState
 
 AT_ONCE = 200
@@ -16,20 +16,20 @@ AT_ONCE = 200
 
 @shared_task(name=REACT, soft_time_limit=60)
 def react(signal_id: int) -> None:
-    """Ask for what a signal calls for. A repeated or late message does no harm."""
+    """Run an alert's automatic reaction. Safe to repeat or delay."""
     with coming_from(Origin("worker")):
-        draw_consequences(signal_id)
+        apply_reaction(signal_id)
 
 
 @shared_task(name="signals.sweep", soft_time_limit=120)
 def sweep() -> None:
-    """Find what no worker reacted to, and what nobody repeats any more."""
+    """Run missed reactions, cancel outdated retraining and close stale alerts."""
     with coming_from(Origin("worker")):
         for pk in Signal.objects.filter(is_due=True).values_list("pk", flat=True)[:AT_ONCE]:
-            draw_consequences(pk)
+            apply_reaction(pk)
         waiting = Signal.objects.open().filter(retraining__state=RetrainingState.REQUESTED)
         for pk in waiting.values_list("pk", flat=True)[:AT_ONCE]:
             cancel_outdated_retraining(pk)
-        silent = Signal.objects.open().filter(heard_at__lte=timezone.now() - SILENT_AFTER)
-        for pk in silent.values_list("pk", flat=True)[:AT_ONCE]:
+        stale = Signal.objects.open().filter(heard_at__lte=timezone.now() - SILENT_AFTER)
+        for pk in stale.values_list("pk", flat=True)[:AT_ONCE]:
             let_go_silent(pk)

@@ -1,4 +1,4 @@
-"""Pages of the app."""
+"""Page routes for alerts."""
 
 from django.urls import URLPattern, URLResolver, path
 

@@ -1,8 +1,8 @@
-"""Ticket systems: each is a folder in ``systems``.
+"""Ticket system integrations, one package per system in ``systems``.
 
-They hear of change requests as every other receiver does (``integrations.notifications``): a subscription
-says of what, a delivery what came of it. What they keep about a change request is found again by its name, so
-that a repeated message changes what is there and makes nothing twice.
+Each is a notification channel with subscriptions and deliveries. Tickets are looked up by a
+correlation ID, so a repeated message updates the existing ticket.
 
-One may also decide when a change begins (``deciding``). Until it says so the change request is held.
+A ticket system can also act as an external approval gate, which blocks a change request until its
+ticket allows the start.
 """

@@ -1,4 +1,4 @@
-"""Ticket systems, which are told of changes and may decide when one begins."""
+"""App configuration for ticket systems."""
 
 from django.apps import AppConfig
 
@@ -9,7 +9,7 @@ class TicketsConfig(AppConfig):
     verbose_name = "Tickets"
 
     def ready(self) -> None:
-        """Let what they say hold a start."""
+        """Register the blocker for tickets that are not approved yet."""
         from integrations.tickets.start_hold import UNDECIDED_TICKET  # noqa: PLC0415 -- needs the models
         from releases.start_holds import ask_also  # noqa: PLC0415 -- needs the models
 

@@ -1,4 +1,4 @@
-"""Ask a ticket system what it decided, and let go on what may begin now."""
+"""Poll a ticket system for its decisions and re-evaluate the affected change requests."""
 
 from collections.abc import Mapping, Sequence
 from datetime import timedelta
@@ -22,11 +22,11 @@ from releases.models import ChangeRequest
 
 ASKED_EVERY: Final = timedelta(seconds=30)
 _AT_ONCE: Final = 100
-"""Change requests in one question."""
+"""Change requests per query."""
 
 
 def deciding_channels() -> dict[str, DecidingChannel]:
-    """Return the channels that decide, by name."""
+    """Return the channels that act as approval gates, by name."""
     return {
         name: channel
         for name, channel in known_channels().items()
@@ -35,29 +35,29 @@ def deciding_channels() -> dict[str, DecidingChannel]:
 
 
 def serve(pk: int) -> None:
-    """Ask one system about all that waits for it, unless somebody else does."""
+    """Poll one system for all pending change requests, unless another worker is doing so."""
     system = DecidingSystem.take(pk)
     if system is None:
         return
-    trouble = None
+    failure = None
     try:
         _ask(system)
     except NotDone as error:
-        trouble = error if isinstance(error, Away) else Away(error.sentence)
-    system.give_back(trouble)
+        failure = error if isinstance(error, Away) else Away(error.sentence)
+    system.give_back(failure)
 
 
 def _ask(system: DecidingSystem) -> None:
-    to = system.subscription
+    subscription = system.subscription
     if settings.MESSAGES_STAY_IN:
-        raise Away("Nothing leaves this portal, so nobody outside can decide.")
-    if not check_destination(to):
+        raise Away("Outgoing messages are disabled, so the ticket system cannot be queried.")
+    if not check_destination(subscription):
         raise Away(PAUSED_MESSAGE)
-    channel = deciding_channels()[to.channel]
-    requests = list(waiting_for(to))
+    channel = deciding_channels()[subscription.channel]
+    requests = list(waiting_for(subscription))
     for start in range(0, len(requests), _AT_ONCE):
-        some = requests[start : start + _AT_ONCE]
-        _keep(system, channel, some, channel.ask(to, some))
+        batch = requests[start : start + _AT_ONCE]
+        _keep(system, channel, batch, channel.ask(subscription, batch))
     DecidingSystem.objects.filter(pk=system.pk).update(looked_at=timezone.now())
 
 
@@ -65,33 +65,36 @@ def _keep(
     system: DecidingSystem,
     channel: DecidingChannel,
     requests: Sequence[ChangeRequest],
-    said: Mapping[int, Said],
+    statuses: Mapping[int, Said],
 ) -> None:
-    known = {
-        each.change_request_id: each for each in system.tickets.filter(change_request__in=requests)
+    tickets = {
+        ticket.change_request_id: ticket
+        for ticket in system.tickets.filter(change_request__in=requests)
     }
     for request in requests:
-        before, now = known.get(request.pk), said.get(request.pk)
-        if now is None or (before and Said(before.number, before.state, before.lets_begin) == now):
+        previous, current = tickets.get(request.pk), statuses.get(request.pk)
+        if current is None or (
+            previous and Said(previous.number, previous.state, previous.lets_begin) == current
+        ):
             continue
         with transaction.atomic():
             Ticket.objects.update_or_create(
                 system=system,
                 change_request=request,
                 defaults={
-                    "number": now.number[:100],
-                    "state": now.state[:100],
-                    "lets_begin": now.lets_begin,
+                    "number": current.number[:100],
+                    "state": current.state[:100],
+                    "lets_begin": current.lets_begin,
                 },
             )
-            if now.lets_begin == bool(before and before.lets_begin):
+            if current.lets_begin == bool(previous and previous.lets_begin):
                 continue
             record(
-                TicketEvent.LET_BEGIN if now.lets_begin else TicketEvent.HELD,
+                TicketEvent.LET_BEGIN if current.lets_begin else TicketEvent.HELD,
                 subject=request,
                 by=the_portal(),
-                ticket=now.number[:100],
-                state=now.state[:100],
+                ticket=current.number[:100],
+                state=current.state[:100],
                 system=channel.system,
             )
             mark_for_evaluation(Q(pk=request.pk))

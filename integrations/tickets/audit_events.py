@@ -1,10 +1,10 @@
-"""What ticket systems decide."""
+"""Audit events for ticket systems."""
 
 from audit.names import EventName
 
 
 class TicketEvent(EventName):
-    """Their word on a change request."""
+    """A ticket system's decisions on a change request."""
 
-    LET_BEGIN = "tickets.let_begin", "{object} may begin: {ticket} is {state} in {system}."
-    HELD = "tickets.held", "{object} may not begin any more: {ticket} is {state} in {system}."
+    LET_BEGIN = "tickets.let_begin", "{object} is cleared by {system}: {ticket} is {state}."
+    HELD = "tickets.held", "{object} is blocked again by {system}: {ticket} is {state}."

@@ -1,4 +1,4 @@
-"""The Authorization header that a secret's file stands for."""
+"""Build an Authorization header from a secret."""
 
 import base64
 
@@ -7,14 +7,16 @@ from integrations.calling import Away, load_secret
 
 
 def authorization(ref: SecretRef) -> str:
-    """Return it: ``user:password`` is basic, ``Bearer …`` or ``Basic …`` as it is.
+    """Return the header value for ``user:password``, a bare token or a complete header.
 
     Raises:
-        Away: the file cannot be read, or is no header.
+        TransientError: the secret cannot be read or is not a valid header value.
     """
     text = load_secret(ref)
     if not (text.isascii() and text.isprintable()):
-        raise Away(f"The secret {ref.name} is no header: it must be one line of ASCII.")
+        raise Away(
+            f"The secret {ref.name} is not a valid header value. It must be one line of ASCII."
+        )
     if text.startswith(("Bearer ", "Basic ")):
         return text
     if ":" in text:

@@ -1,4 +1,4 @@
-"""What a ticket system can do that decides when a change begins."""
+"""Base class for ticket systems that control when a change can start."""
 
 from abc import abstractmethod
 from collections.abc import Mapping, Sequence
@@ -16,7 +16,7 @@ from releases.states import GRANTED, ChangeRequestState
 
 @dataclass(frozen=True)
 class Said:
-    """What it says of one change request; the fields are those of ``models.Ticket``."""
+    """The status of a change request's ticket, with the same fields as ``models.Ticket``."""
 
     number: str
     state: str
@@ -24,34 +24,36 @@ class Said:
 
 
 class DecidingChannel(Channel):
-    """A channel that is asked as well, and not only told. Its name ends in ``-gate``.
+    """A channel that is also polled for decisions. Its name must end in ``-gate``.
 
     Attributes:
-        system: its name in sentences.
+        system: the system's name in messages.
     """
 
     system: ClassVar[str]
 
     @abstractmethod
-    def ask(self, to: Subscription, requests: Sequence[ChangeRequest]) -> Mapping[int, Said]:
-        """Return its word by the number of the change request; make the tickets that are missing.
+    def ask(
+        self, subscription: Subscription, requests: Sequence[ChangeRequest]
+    ) -> Mapping[int, Said]:
+        """Return ticket statuses by change request number, creating missing tickets.
 
         Raises:
-            NotDone: it does not answer, or takes none of them.
+            IntegrationError: the system is unavailable or rejected the request.
         """
 
-    def ended(self, was: Subscription) -> None:
-        """Let go on what waited for it."""
-        mark_for_evaluation(Q(pk__in=waiting_for(was).values("pk")))
+    def ended(self, subscription: Subscription) -> None:
+        """Re-evaluate the change requests that were waiting for this system."""
+        mark_for_evaluation(Q(pk__in=waiting_for(subscription).values("pk")))
 
 
 def waiting_for(subscription: Subscription) -> QuerySet[ChangeRequest]:
-    """Return the change requests about which it has a word: what mends something waits for nobody's."""
-    found = ChangeRequest.objects.filter(
+    """Return the pending promotions in the subscription's scope. Other changes never wait."""
+    requests = ChangeRequest.objects.filter(
         kind=ChangeKind.PROMOTION, state__in=[ChangeRequestState.AWAITING_APPROVAL, *GRANTED]
     )
     if subscription.project_id:
-        found = found.filter(project=subscription.project_id)
+        requests = requests.filter(project=subscription.project_id)
     if subscription.environment_id:
-        found = found.filter(environment=subscription.environment_id)
-    return found.select_related("project", "environment", "release").order_by("number")
+        requests = requests.filter(environment=subscription.environment_id)
+    return requests.select_related("project", "environment", "release").order_by("number")

@@ -1,4 +1,4 @@
-"""Ask the ticket systems that decide, from the notifier's process."""
+"""The notifier job that polls ticket systems for decisions."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -13,28 +13,29 @@ from integrations.tickets.models import DecidingSystem
 
 
 class Asking:
-    """One system that hangs delays no other."""
+    """Polls each system separately, so that an unresponsive one delays no other."""
 
     name = "tickets"
 
     def look(self) -> None:
-        """Write down whom there is to ask."""
+        """Create polling state for new ticket gate subscriptions."""
         new = Subscription.objects.standing().filter(channel__in=deciding_channels(), decides=None)
         DecidingSystem.objects.bulk_create(
-            [DecidingSystem(subscription=each) for each in new], ignore_conflicts=True
+            [DecidingSystem(subscription=subscription) for subscription in new],
+            ignore_conflicts=True,
         )
 
     def due(self) -> Sequence[int]:
-        """Return those that were not asked for a while and have something to decide."""
-        rested = Q(looked_at=None) | Q(looked_at__lte=timezone.now() - ASKED_EVERY)
+        """Return the systems that are due for polling and have pending change requests."""
+        is_poll_due = Q(looked_at=None) | Q(looked_at__lte=timezone.now() - ASKED_EVERY)
         rows = DecidingSystem.objects.filter(
-            DecidingSystem.free(), DecidingSystem.rested(), rested, subscription__ended_at=None
+            DecidingSystem.free(), DecidingSystem.rested(), is_poll_due, subscription__ended_at=None
         )
-        found = rows.select_related("subscription")
-        return [each.pk for each in found if waiting_for(each.subscription).exists()]
+        systems = rows.select_related("subscription")
+        return [system.pk for system in systems if waiting_for(system.subscription).exists()]
 
     def run(self, pk: int, *, worker: str) -> None:
-        """Ask it."""
+        """Poll one system."""
         serve(pk)
 
 

@@ -1,4 +1,4 @@
-"""What ticket systems say that decide when a change begins."""
+"""Polling state and ticket statuses of ticket systems that gate changes."""
 
 from typing import Final
 
@@ -13,33 +13,33 @@ _SHOWN: Final = 50
 
 
 class DecidingSystem(Lane):
-    """A subscription whose system is asked, from time to time, which changes may begin.
+    """Polling state for a subscription whose ticket system controls when changes start.
 
     Attributes:
-        looked_at: when it answered last.
+        looked_at: when the system last responded.
     """
 
     subscription = models.OneToOneField(Subscription, models.CASCADE, related_name="decides")
     looked_at = models.DateTimeField(null=True, blank=True)
 
     def __str__(self) -> str:
-        return f"what {self.subscription} decides"
+        return f"ticket gate of {self.subscription}"
 
     def undecided(self) -> "models.QuerySet[Ticket]":
-        """Return what it keeps about changes that have not begun."""
-        open_ones = self.tickets.filter(
+        """Return the tickets of change requests that have not started."""
+        pending = self.tickets.filter(
             change_request__state__in=[ChangeRequestState.AWAITING_APPROVAL, *GRANTED]
         )
-        return open_ones.select_related("change_request").order_by("-change_request")[:_SHOWN]
+        return pending.select_related("change_request").order_by("-change_request")[:_SHOWN]
 
 
 class Ticket(models.Model):
-    """What one of them keeps about a change request.
+    """The last known status of a change request's external ticket.
 
     Attributes:
-        number: as people there call it, such as ``CHG0030001``.
-        state: in that system's words.
-        lets_begin: whether the change may begin.
+        number: the ticket number, such as ``CHG0030001``.
+        state: the external system's name for the state.
+        lets_begin: whether that state allows the change to start.
     """
 
     system = models.ForeignKey(DecidingSystem, models.CASCADE, related_name="tickets")

@@ -1,4 +1,4 @@
-"""A ticket system that has not let the change begin."""
+"""The blocker for change requests that a ticket system has not cleared."""
 
 import json
 from collections.abc import Iterator, Sequence
@@ -7,7 +7,7 @@ from typing import Final
 from integrations.tickets.asking import deciding_channels
 from releases.start_holds.hold import Reason, StartHold
 
-# What mends something waits for nobody. Without any word the answer is no.
+# Rollbacks and emergency changes never wait. A change without a ticket is blocked.
 _FOUND: Final = """
 SELECT json_build_object(
     'channel', s.channel, 'ticket', t.number, 'state', t.state, 'trouble', d.trouble)::text
@@ -21,16 +21,16 @@ WHERE %(kind)s = 'promotion' AND s.ended_at IS NULL AND s.channel LIKE '%%-gate'
 """
 
 
-def _said(found: Sequence[str]) -> Iterator[StartHold]:
-    """Hold it until that system says otherwise."""
-    for row in map(json.loads, found):
+def _said(rows: Sequence[str]) -> Iterator[StartHold]:
+    """Yield a blocker for each ticket system that has not cleared the change."""
+    for row in map(json.loads, rows):
         system = deciding_channels()[row["channel"]].system
         if row["state"]:
-            why = f"{row['ticket']} is {row['state']} in {system}, and {system} decides when this begins."
+            message = f"Waiting for approval in {system}: {row['ticket']} is {row['state']}."
         else:
-            why = f"{system} decides when this begins, and has said nothing of it yet."
-        trouble = f" It does not answer: {row['trouble']}" if row["trouble"] else ""
-        yield StartHold(name="undecided_ticket", sentence=f"{why}{trouble}")
+            message = f"Waiting for approval in {system}, which has not reported a ticket yet."
+        error = f" The last request failed: {row['trouble']}" if row["trouble"] else ""
+        yield StartHold(name="undecided_ticket", sentence=f"{message}{error}")
 
 
 UNDECIDED_TICKET: Final = Reason(found=_FOUND, said=_said)

@@ -1,4 +1,4 @@
-"""The change request that a message is about, as it is now."""
+"""Link messages and external tickets to their change request."""
 
 from integrations.calling import Refused
 from integrations.notifications.message import Message
@@ -6,19 +6,19 @@ from releases.models import ChangeRequest
 
 
 def request_of(message: Message) -> ChangeRequest:
-    """Return it.
+    """Load the message's change request.
 
     Raises:
-        Refused: the message is about something else.
+        PermanentError: the message is not about a change request.
     """
     number = message.thread.removeprefix("CR-")
     related = ChangeRequest.objects.select_related("project", "environment", "release")
-    found = related.filter(pk=int(number)).first() if number.isdecimal() else None
-    if found is None:
-        raise Refused("It is about no change request, so there is no ticket for it.")
-    return found
+    request = related.filter(pk=int(number)).first() if number.isdecimal() else None
+    if request is None:
+        raise Refused("The message is not about a change request, so it has no ticket.")
+    return request
 
 
 def name_of(request: ChangeRequest) -> str:
-    """Return by which name another system finds what it keeps about it."""
+    """Return the ID under which external systems store the change request."""
     return f"gatehouse:{request.label}"

@@ -1,1 +1,1 @@
-"""What can be done about jobs that sign in."""
+"""Actions that manage OIDC trusts and exchange identity tokens."""

@@ -1,4 +1,4 @@
-"""Stop trusting jobs."""
+"""Revoke an OIDC trust."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -13,24 +13,24 @@ from integrations.ci_identity.models import Trust
 
 @transaction.atomic(durable=True)
 def end_trust(trust: Trust, *, by: User) -> Trust:
-    """End a trust. Tokens that its jobs have run out by themselves, a quarter of an hour later at most.
+    """Revoke a trust. Idempotent.
 
-    Twice is no harm.
+    API tokens that were already issued expire within 15 minutes.
 
     Raises:
-        NotPermitted: without ``manage_service_accounts`` in the machine's project.
+        NotPermitted: the user lacks ``manage_service_accounts`` in the service account's project.
     """
-    row = locked(trust)
-    require(Permission.MANAGE_SERVICE_ACCOUNTS, by, row.account.project)
-    if row.ended_at is None:
-        row.ended_at, row.ended_by = timezone.now(), by
-        row.save(update_fields=["ended_at", "ended_by"])
-        machine = row.account.user
+    locked_trust = locked(trust)
+    require(Permission.MANAGE_SERVICE_ACCOUNTS, by, locked_trust.account.project)
+    if locked_trust.ended_at is None:
+        locked_trust.ended_at, locked_trust.ended_by = timezone.now(), by
+        locked_trust.save(update_fields=["ended_at", "ended_by"])
+        account_user = locked_trust.account.user
         record(
             CiIdentityEvent.TRUST_ENDED,
-            subject=row,
+            subject=locked_trust,
             by=by,
-            account=machine.username,
-            account_id=machine.pseudonym,
+            account=account_user.username,
+            account_id=account_user.pseudonym,
         )
-    return row
+    return locked_trust

@@ -1,4 +1,4 @@
-"""Give a job a token of its machine, for what its CI says of it."""
+"""Exchange a CI job's identity token for an API token of a service account."""
 
 import hashlib
 from datetime import UTC, datetime, timedelta
@@ -22,56 +22,57 @@ _SWEPT: Final = 100
 
 
 def exchange(token: str, *, key: str = "", project: str = "") -> tuple[ApiToken, str]:
-    """Return a new token's row and the token itself.
+    """Return a new API token's row and its plaintext value.
 
     Args:
-        token: the CI's identity token. It works once.
-        key: the caller's own secret word. Some CIs give one token per job: who used it first gets another for
-            it with the same key, while the identity token lasts.
-        project: which one is meant, where several trust the same job.
+        token: the CI system's single-use identity token.
+        key: a secret chosen by the caller. Some CI systems issue one identity token per job, so the
+            first caller may reuse the token with the same key until it expires.
+        project: selects the project if several trust the same job.
 
     Raises:
-        IdentityRefused, IdentityNotTrusted, IdentityUsed: why there is none.
-        Unavailable: the issuer does not tell its keys now.
+        InvalidIdentityToken, IdentityNotTrusted, IdentityTokenReused: the token was rejected.
+        Unavailable: the issuer's keys cannot be fetched.
     """
     trusts, claims = verified(token)
-    chosen = _chosen(trusts, project)
-    _use(token, claims, key, chosen[0])
-    opened = {scope for trust in chosen for scope in trust.scopes}
+    selected = _chosen(trusts, project)
+    _use(token, claims, key, selected[0])
+    scopes = {scope for trust in selected for scope in trust.scopes}
     return issue_token(
-        chosen[0].account.user,
-        name=f"job of {chosen[0]}"[:100],
-        scopes=opened,
+        selected[0].account.user,
+        name=f"CI job ({selected[0]})"[:100],
+        scopes=scopes,
         expires_at=timezone.now() + LIFETIME,
         by=the_portal(),
     )
 
 
 def _chosen(trusts: list[Trust], project: str) -> list[Trust]:
-    """Return the trusts of the one machine that is meant; never guess between two."""
-    meant = [trust for trust in trusts if project in ("", trust.account.project.slug)]
-    if not meant:
-        raise IdentityNotTrusted(f"The project {project:.80} does not trust this job.")
-    machines = {trust.account_id for trust in meant}
-    if len(machines) > 1:
+    """Return the trusts of exactly one service account, and reject an ambiguous match."""
+    matching = [trust for trust in trusts if project in ("", trust.account.project.slug)]
+    if not matching:
+        raise IdentityNotTrusted(f"Project {project:.80} has no OIDC trust for this job.")
+    account_ids = {trust.account_id for trust in matching}
+    if len(account_ids) > 1:
         raise InvalidInput.of(
             "project",
-            "Several machines trust this job. Name the project, and let one machine of it trust the job.",
+            "Several service accounts trust this job. Specify the project, and make sure that "
+            "only one of its service accounts trusts the job.",
         )
-    return meant
+    return matching
 
 
 @transaction.atomic(durable=True)
 def _use(token: str, claims: Claims, key: str, trust: Trust) -> None:
     now = datetime.now(UTC)
     until = datetime.fromtimestamp(claims["exp"], UTC) + timedelta(seconds=2 * LEEWAY)
-    word = hashlib.sha256(key.encode()).hexdigest() if key else ""
-    used, is_new = UsedToken.objects.get_or_create(
-        digest=digest_of(token, claims), defaults={"key_digest": word, "until": until}
+    key_digest = hashlib.sha256(key.encode()).hexdigest() if key else ""
+    used_token, is_new = UsedToken.objects.get_or_create(
+        digest=digest_of(token, claims), defaults={"key_digest": key_digest, "until": until}
     )
-    if not is_new and not (word and used.key_digest == word):
+    if not is_new and not (key_digest and used_token.key_digest == key_digest):
         raise IdentityUsed(
-            "This identity token was used before, and each works once. Ask the CI for a new one."
+            "This identity token has already been used. Request a new one from the CI system."
         )
     Trust.objects.filter(pk=trust.pk).update(last_used_at=now)
     _forget_old(now)
@@ -85,5 +86,5 @@ def _use(token: str, claims: Claims, key: str, trust: Trust) -> None:
 
 
 def _forget_old(now: datetime) -> None:
-    old = UsedToken.objects.filter(until__lt=now).select_for_update(skip_locked=True)
-    UsedToken.objects.filter(pk__in=list(old.values_list("pk", flat=True)[:_SWEPT])).delete()
+    expired = UsedToken.objects.filter(until__lt=now).select_for_update(skip_locked=True)
+    UsedToken.objects.filter(pk__in=list(expired.values_list("pk", flat=True)[:_SWEPT])).delete()

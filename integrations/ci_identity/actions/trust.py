@@ -1,4 +1,4 @@
-"""Let the jobs of a repository act as a machine."""
+"""Allow a repository's CI jobs to authenticate as a service account."""
 
 import re
 from collections.abc import Collection, Iterable, Mapping
@@ -20,7 +20,7 @@ from integrations.ci_identity.keys import checked_keys, keep_keys_of
 from integrations.ci_identity.models import Trust
 
 OPENED: Final = (TokenScope.READ, TokenScope.ARTIFACTS, TokenScope.RELEASES, TokenScope.CHANGES)
-"""What a job may ever do: whoever writes a pipeline must not get to decide or to administer."""
+"""The scopes a CI job can receive. Pipeline authors must not be able to approve or administer."""
 
 
 def trust(
@@ -34,34 +34,39 @@ def trust(
     within: Collection[str] | None = None,
     by: User,
 ) -> Trust:
-    """Trust jobs with these claims; the issuer's keys are read once, so that mistakes show now.
+    """Create a trust for jobs with the given claims.
+
+    The issuer's keys are fetched immediately, so that configuration errors are reported now.
 
     Args:
-        issuer: as it stands in ``iss``, byte for byte.
-        claims: name → value. The kind's identity has to be among them: names change hands, numbers do not.
-        scopes: what their tokens open.
-        kind: of the CI, where the issuer's address does not tell.
-        keys: a JWKS, where the issuer cannot be reached from here.
-        within: the scopes of the token by which the call came, if it came by one.
+        issuer: the exact value of the ``iss`` claim.
+        claims: required claim values. Must include the CI system's immutable IDs, because names can
+            be reassigned.
+        scopes: scopes of the API tokens that the jobs receive.
+        kind: the type of CI system, if it cannot be inferred from the issuer URL.
+        keys: a JWKS, for issuers that Gatehouse cannot reach.
+        within: the scopes of the caller's API token, if one was used.
 
     Raises:
-        NotPermitted: without ``manage_service_accounts`` in its project.
-        InvalidInput: a field does not fit, or the identity is missing.
-        AlreadyExists: the machine trusts them already.
-        Unavailable: the issuer does not tell its keys.
+        NotPermitted: the user lacks ``manage_service_accounts`` in the project.
+        InvalidInput: a field is invalid, or an identity claim is missing.
+        AlreadyExists: the service account already has this trust.
+        Unavailable: the issuer's keys cannot be fetched.
     """
     require(Permission.MANAGE_SERVICE_ACCOUNTS, by, account.project)
     issuer = check_text("issuer", issuer, longest=500).strip()
     if not re.match(r"https?://[^/\s]", issuer):
-        raise InvalidInput.of("issuer", "An issuer is an address, as https://gitlab.example.com.")
-    known = kind_for(issuer, kind)
-    wanted = _checked(known, claims)
+        raise InvalidInput.of(
+            "issuer", "Enter the issuer as a URL, such as https://gitlab.example.com."
+        )
+    issuer_type = kind_for(issuer, kind)
+    required_claims = _checked(issuer_type, claims)
     row = Trust(
         account=account,
-        kind=known.kind,
+        kind=issuer_type.kind,
         issuer=issuer,
-        identity=known.identity_in(wanted) or "",
-        claims=wanted,
+        identity=issuer_type.identity_in(required_claims) or "",
+        claims=required_claims,
         scopes=_opened(scopes, within),
         keys=checked_keys(keys),
         created_by=by,
@@ -77,7 +82,9 @@ def _store(row: Trust, *, by: User) -> Trust:
     require(Permission.MANAGE_SERVICE_ACCOUNTS, by, row.account.project)
     if not account.is_active:
         raise InvalidInput.of("account", f"The account {account.username} is deactivated.")
-    with refusing_duplicates("claims", f"{account.username} trusts exactly these jobs already."):
+    with refusing_duplicates(
+        "claims", f"{account.username} already has an OIDC trust with these claims."
+    ):
         row.save(force_insert=True)
     record(
         CiIdentityEvent.TRUSTED,
@@ -93,47 +100,52 @@ def _store(row: Trust, *, by: User) -> Trust:
 
 
 def _checked(kind: Issuer, claims: Mapping[str, Any]) -> dict[str, str]:
-    """Return the claims as texts, when they name who cannot be somebody else tomorrow."""
-    facts = {
+    """Return the claims as strings, after checking that they include the immutable IDs."""
+    cleaned = {
         str(name): check_text(str(name), value, longest=500).strip()
         for name, value in claims.items()
     }
-    facts = {name: value for name, value in facts.items() if value}
-    for name, form in kind.identity.items():
-        if name not in facts:
+    cleaned = {name: value for name, value in cleaned.items() if value}
+    for name, pattern in kind.identity.items():
+        if name not in cleaned:
             raise InvalidInput.of(
                 f"claims.{name}",
-                f"{kind.title} has to be trusted by {' and '.join(kind.identity)}; {name} is missing.",
+                f"The claim {name} is missing. A trust for {kind.title} requires "
+                f"{' and '.join(kind.identity)}.",
             )
-        if not form.fullmatch(facts[name]):
+        if not pattern.fullmatch(cleaned[name]):
             raise InvalidInput.of(
-                f"claims.{name}", f"{facts[name]!r:.80} is no {name} of {kind.title}. {kind.where}"
+                f"claims.{name}",
+                f"{cleaned[name]!r:.80} is not a valid {name} for {kind.title}. {kind.where}",
             )
-    for name, value in facts.items():
+    for name, value in cleaned.items():
         _check_further(kind, name, value)
-    return facts
+    return cleaned
 
 
 def _check_further(kind: Issuer, name: str, value: str) -> None:
     if name not in kind.identity and name not in kind.further:
-        others = ", ".join(kind.further) or "none"
+        supported = ", ".join(kind.further) or "none"
         raise InvalidInput.of(
-            "claims", f"{name} decides nothing at {kind.title}. Further claims: {others}."
+            "claims",
+            f"The claim {name} is not supported for {kind.title}. Optional claims: {supported}.",
         )
     if "*" in value and not (value == ANY_TAG and name in kind.refs):
         raise InvalidInput.of(
-            "claims", f"{name}: claims are compared as they are; only a ref may be {ANY_TAG}."
+            "claims",
+            f"The claim {name} must match exactly. The only supported wildcard is {ANY_TAG}, for refs.",
         )
 
 
 def _opened(scopes: Iterable[str], within: Collection[str] | None) -> list[str]:
-    wanted = check_scopes(scopes)
-    if beyond := [scope for scope in wanted if scope not in OPENED]:
+    requested = check_scopes(scopes)
+    if forbidden := [scope for scope in requested if scope not in OPENED]:
         raise InvalidInput.of(
-            "scopes", f"A job never gets {', '.join(beyond)}. Choose from {', '.join(OPENED)}."
+            "scopes",
+            f"CI jobs cannot have the scope {', '.join(forbidden)}. Choose from {', '.join(OPENED)}.",
         )
-    if within is not None and (missing := [scope for scope in wanted if scope not in within]):
+    if within is not None and (missing := [scope for scope in requested if scope not in within]):
         raise NotPermitted(
-            f"The token of this call does not open {', '.join(missing)}, so it cannot let others do so."
+            f"Your API token lacks the scope {', '.join(missing)}, so it cannot grant that scope."
         )
-    return wanted
+    return requested

@@ -1,1 +1,1 @@
-"""The REST API of the app."""
+"""REST API for OIDC trusts and token exchange."""

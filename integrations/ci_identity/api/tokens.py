@@ -1,4 +1,4 @@
-"""Where a job shows what its CI says of it, and gets a token."""
+"""Endpoints where a CI job exchanges its identity token for an API token."""
 
 from typing import Any
 
@@ -15,25 +15,27 @@ from integrations.ci_identity.verifying import LONGEST, audience
 
 
 class AudienceSerializer(serializers.Serializer[Any]):
-    """For whom a job has to ask its CI for an identity token."""
+    """The audience that a job must request for its identity token."""
 
     audience = serializers.CharField()
 
 
 class IdentityTokenSerializer(StrictSerializer):
-    """What a CI says of one of its jobs."""
+    """A CI job's OIDC identity token."""
 
-    token = Text(max_length=LONGEST, help_text="The CI's identity token (a JWT). It works once.")
+    token = Text(
+        max_length=LONGEST, help_text="The CI system's identity token (a JWT). It can be used once."
+    )
     project = Text(
         max_length=63,
         required=False,
         allow_blank=True,
-        help_text="Which one is meant, where several trust the same job.",
+        help_text="The project slug. Required if several projects trust the same job.",
     )
 
 
 class JobTokenSerializer(serializers.Serializer[Any]):
-    """A token for a quarter of an hour."""
+    """An API token that is valid for 15 minutes."""
 
     token = serializers.CharField(allow_null=True)
     expires_at = serializers.DateTimeField()
@@ -48,44 +50,45 @@ class AudienceView(Endpoint):
 
     @call(
         "CI identity",
-        "For whom identity tokens have to be",
+        "Get the audience for identity tokens",
         name="ci_audience",
         answer=AudienceSerializer,
     )
     def get(self, request: Request) -> Response:
-        """Open to everybody: a job asks this before it has anything to show."""
+        """Requires no authentication, because a job calls this before it has a token."""
         return Response({"audience": audience()})
 
 
 class JobTokensView(Endpoint):
-    """``ci/tokens/``: no account calls here, the CI's signature is the permission."""
+    """``ci/tokens/``: authenticated by the identity token's signature, not by an account."""
 
     authentication_classes = []
     permission_classes = [AllowAny]
 
     @call(
         "CI identity",
-        "Exchange a CI's identity token",
+        "Exchange a CI identity token",
         name="ci_tokens_exchange",
         body=IdentityTokenSerializer,
         answer=JobTokenSerializer,
         status=201,
     )
     def post(self, request: Request) -> Response:
-        """For jobs that a machine trusts. The token lasts 15 minutes.
+        """Returns a 15-minute API token if a service account trusts the job.
 
-        An identity token works once. Who sent an `Idempotency-Key` with it gets a further token with the same
-        key while the identity token lasts: some CIs give one for a whole job.
+        An identity token can be used once. Because some CI systems issue only one per job, a caller
+        that sent an `Idempotency-Key` can repeat the exchange with the same key until the identity
+        token expires.
         """
         fields = self.body(IdentityTokenSerializer)
         key = request.headers.get("Idempotency-Key", "")
-        token, plain = exchange(fields["token"], key=key, project=fields.get("project", ""))
-        answer = {
-            "token": plain,
+        token, plaintext = exchange(fields["token"], key=key, project=fields.get("project", ""))
+        payload = {
+            "token": plaintext,
             "expires_at": token.expires_at,
             "service_account": token.user.username,
         }
-        response = Response(answer, status=201)
+        response = Response(payload, status=201)
         response["Cache-Control"] = "no-store"
-        response.kept_instead = answer | {"token": None}  # type: ignore[attr-defined]  # read by the idempotency middleware
+        response.kept_instead = payload | {"token": None}  # type: ignore[attr-defined]  # read by the idempotency middleware
         return response

@@ -1,4 +1,4 @@
-"""Which jobs may act as a machine."""
+"""Endpoints for the OIDC trusts of a service account."""
 
 from typing import Any
 
@@ -18,11 +18,11 @@ from integrations.ci_identity.models import Trust
 
 
 class TrustSerializer(serializers.Serializer[Any]):
-    """Jobs with these claims may act as the machine."""
+    """An OIDC trust: CI jobs with these claims can authenticate as the service account."""
 
     id = serializers.IntegerField()
     service_account = serializers.CharField(source="account.user.username")
-    kind = serializers.CharField(help_text="The kind of CI.")
+    kind = serializers.CharField(help_text="The type of CI system.")
     issuer = serializers.CharField()
     claims = serializers.DictField(child=serializers.CharField())
     scopes = serializers.ListField(child=serializers.CharField())
@@ -34,30 +34,29 @@ class TrustSerializer(serializers.Serializer[Any]):
 
 
 class NewTrustSerializer(StrictSerializer):
-    """Jobs to trust, by what never changes hands."""
+    """A new OIDC trust, which identifies jobs by immutable IDs."""
 
-    issuer = Text(max_length=500, help_text="As in the member `iss` of the CI's identity tokens.")
+    issuer = Text(max_length=500, help_text="The `iss` claim of the CI system's identity tokens.")
     claims = serializers.DictField(
         child=Text(max_length=500),
-        help_text="Name and value, compared as they are; the numbers of the repository have to be "
-        "among them.",
+        help_text="Claim names and values, which must match exactly. Must include the repository's IDs.",
     )
     scopes = serializers.ListField(
         child=Choice([(str(scope), str(scope)) for scope in OPENED]),
         max_length=len(OPENED),
         required=False,
-        help_text="All of these by default.",
+        help_text="Defaults to all available scopes.",
     )
     kind = Text(
         max_length=20,
         required=False,
         allow_blank=True,
-        help_text="Of the CI; needed where the issuer's address does not tell.",
+        help_text="The type of CI system. Required if it cannot be inferred from the issuer URL.",
     )
     keys = serializers.DictField(
         required=False,
         allow_null=True,
-        help_text="The issuer's public keys (a JWKS), where it cannot be reached from the portal.",
+        help_text="The issuer's public keys (a JWKS). Required if Gatehouse cannot reach the issuer.",
     )
 
 
@@ -70,18 +69,18 @@ class TrustsView(Endpoint):
 
     @call(
         "CI identity",
-        "List the jobs that may act as a service account",
+        "List a service account's OIDC trusts",
         name="trusts_list",
         answer=TrustSerializer(many=True),
     )
     def get(self, request: Request, username: str) -> Response:
-        """Newest first, the ended ones too."""
+        """Newest first, including revoked trusts."""
         rows = Trust.objects.filter(account=visible_account(username, self.caller))
         return self.listed(rows.select_related("account__user", "created_by"), TrustSerializer)
 
     @call(
         "CI identity",
-        "Let jobs act as a service account",
+        "Add an OIDC trust",
         name="trusts_add",
         body=NewTrustSerializer,
         answer=TrustSerializer,
@@ -89,12 +88,12 @@ class TrustsView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, username: str) -> Response:
-        """Needs ``manage_service_accounts`` in its project."""
+        """Requires ``manage_service_accounts`` in the service account's project."""
         account = visible_account(username, self.caller)
         fields = self.body(NewTrustSerializer)
-        used = request.auth
-        within = used.scopes if isinstance(used, ApiToken) else None
-        row = trust(account, **fields, within=within, by=self.caller)
+        token = request.auth
+        caller_scopes = token.scopes if isinstance(token, ApiToken) else None
+        row = trust(account, **fields, within=caller_scopes, by=self.caller)
         return Response(TrustSerializer(row).data, status=201)
 
 
@@ -105,13 +104,13 @@ class EndTrustView(Endpoint):
 
     @call(
         "CI identity",
-        "Stop trusting jobs",
+        "Revoke an OIDC trust",
         name="trusts_end",
         answer=TrustSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, username: str, pk: int) -> Response:
-        """Needs ``manage_service_accounts`` in its project. The tokens of its jobs run out by themselves."""
+        """Requires ``manage_service_accounts``. Tokens already issued expire within 15 minutes."""
         rows = Trust.objects.filter(account=visible_account(username, self.caller), pk=pk)
         row = one(rows.select_related("account__user", "created_by"), f"no trust {pk}")
         return Response(TrustSerializer(end_trust(row, by=self.caller)).data)

@@ -1,1 +1,1 @@
-"""The CIs that give their jobs an identity, one file each: what is special about it."""
+"""Supported OIDC issuers, one module per CI system."""

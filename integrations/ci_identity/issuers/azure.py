@@ -1,8 +1,8 @@
-"""Azure Pipelines.
+"""OIDC issuer for Azure Pipelines.
 
-Claims: learn.microsoft.com, "Set an Azure Resource Manager workload identity service connection"; the
-issuer of new connections is Entra's, the older one retires in July 2027. A job cannot choose the audience,
-so ``sub`` is all.
+Claims: learn.microsoft.com, "Set an Azure Resource Manager workload identity service connection".
+New connections use the Entra issuer; the older issuer is retired in July 2027. Jobs cannot choose
+the audience, so only ``sub`` identifies them.
 """
 
 import re
@@ -11,7 +11,7 @@ from integrations.ci_identity.issuers.port import UUID, Issuer
 
 
 class Azure(Issuer):
-    """A service connection of Azure DevOps."""
+    """An Azure DevOps service connection."""
 
     kind = "azure"
     title = "Azure DevOps"
@@ -22,4 +22,4 @@ class Azure(Issuer):
     )
     identity = {"sub": re.compile(r"(/eid1/c/pub/t/|sc://|p://)[^*]+/[^*]+")}
     audience = "api://AzureADTokenExchange"
-    where = 'It stands at the service connection, as "Issuer" and "Subject identifier".'
+    where = 'See "Issuer" and "Subject identifier" on the service connection.'

@@ -1,7 +1,7 @@
-"""Buildkite.
+"""OIDC issuer for Buildkite.
 
-Claims: buildkite.com/docs/agent/cli/reference/oidc (buildkite/docs). The ids are only in a token that was
-asked for with ``--claim organization_id,pipeline_id``, as the client does.
+Claims: buildkite.com/docs/agent/cli/reference/oidc (buildkite/docs). A token contains the IDs only
+if it was requested with ``--claim organization_id,pipeline_id``, as the CLI does.
 """
 
 import re
@@ -10,7 +10,7 @@ from integrations.ci_identity.issuers.port import UUID, Issuer
 
 
 class Buildkite(Issuer):
-    """Pipelines of Buildkite."""
+    """Buildkite pipelines."""
 
     kind = "buildkite"
     title = "Buildkite"
@@ -20,4 +20,4 @@ class Buildkite(Issuer):
     further = ("build_branch", "build_tag", "build_source", "cluster_id", "runner_environment")
     example = "build_branch=main"
     logged_claims = ("pipeline_slug", "build_branch", "build_commit", "build_number")
-    where = "In a job they are $BUILDKITE_ORGANIZATION_ID and $BUILDKITE_PIPELINE_ID."
+    where = "In a job, the IDs are $BUILDKITE_ORGANIZATION_ID and $BUILDKITE_PIPELINE_ID."

@@ -1,7 +1,8 @@
-"""CircleCI.
+"""OIDC issuer for CircleCI.
 
-Claims: circleci.com/docs/openid-connect-tokens (circleci/circleci-docs). Tokens have no id of their own.
-Forks get them where "pass secrets to forked builds" is on, and then only the origin tells them apart.
+Claims: circleci.com/docs/openid-connect-tokens (circleci/circleci-docs). Tokens have no ``jti``.
+Forks receive tokens if "pass secrets to forked builds" is on, and only the VCS origin distinguishes
+them.
 """
 
 import re
@@ -14,11 +15,11 @@ _OURS: Final = "oidc.circleci.com/"
 
 
 class CircleCI(Issuer):
-    """An organisation of CircleCI; its id stands in the issuer's address."""
+    """A CircleCI organization. Its ID is part of the issuer URL."""
 
     kind = "circleci"
     title = "CircleCI"
-    like = "https://oidc.circleci.com/org/ and the organisation's id"
+    like = "https://oidc.circleci.com/org/ORGANIZATION_ID"
     address = re.compile(rf"https://oidc\.circleci\.com(/org/{UUID.pattern})?")
     identity = {
         f"{_OURS}org-id": UUID,
@@ -35,12 +36,12 @@ class CircleCI(Issuer):
         f"{_OURS}job-id",
     )
     where = (
-        "The ids stand in the settings of the organisation and the project; the origin is "
+        "The IDs are in the organization and project settings. The origin looks like "
         "github.com/acme/payments."
     )
 
-    def refusal(self, claims: Claims, wanted: Mapping[str, str]) -> str:
-        """Refuse a job in which somebody sits at a terminal."""
+    def refusal(self, claims: Claims, required: Mapping[str, str]) -> str:
+        """Reject jobs with an interactive SSH session."""
         if self.said(claims, f"{_OURS}ssh-rerun") == "true":
-            return "A job that was run again with SSH gets no token: somebody may type in it."
+            return "Jobs that are rerun with SSH cannot get a token, because they allow interactive access."
         return ""

@@ -1,7 +1,8 @@
-"""GitHub Actions.
+"""OIDC issuer for GitHub Actions.
 
-Claims: docs.github.com, "OpenID Connect reference" (github/docs, content/actions/reference/security/oidc.md).
-``sub`` is not looked at: an owner may template it, and new repositories write it otherwise than old ones.
+Claims: docs.github.com, "OpenID Connect reference" (github/docs,
+content/actions/reference/security/oidc.md). ``sub`` is ignored because owners can customize it and
+its format differs between new and old repositories.
 """
 
 import re
@@ -29,15 +30,17 @@ class GitHub(Issuer):
     refs = frozenset({"ref"})
     logged_claims = ("repository", "ref", "sha", "run_id", "run_attempt")
     where = (
-        "gh api repos/OWNER/NAME --jq '.id, .owner.id' prints them; in a job they are "
+        "Run gh api repos/OWNER/NAME --jq '.id, .owner.id' to get the IDs. In a job, they are "
         "$GITHUB_REPOSITORY_ID and $GITHUB_REPOSITORY_OWNER_ID."
     )
 
-    def refusal(self, claims: Claims, wanted: Mapping[str, str]) -> str:
-        """Refuse runs in which somebody outside may have written the code."""
+    def refusal(self, claims: Claims, required: Mapping[str, str]) -> str:
+        """Reject runs that may execute code from outside contributors."""
         event = claims.get("event_name")
         if event == "pull_request_target":
-            return "Runs of pull_request_target get no token: code of strangers may run in them."
-        if event == "pull_request" and wanted.get("event_name") != event:
-            return "Runs of pull requests get a token only where the trust names that event."
+            return "pull_request_target runs cannot get a token, because they may execute untrusted code."
+        if event == "pull_request" and required.get("event_name") != event:
+            return (
+                "Pull request runs get a token only if the trust includes event_name=pull_request."
+            )
         return ""

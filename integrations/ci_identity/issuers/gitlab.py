@@ -1,8 +1,8 @@
-"""GitLab, in the cloud and at home.
+"""OIDC issuer for GitLab.com and self-managed GitLab.
 
 Claims: docs.gitlab.com, "OpenID Connect authentication using ID tokens"
-(doc/ci/secrets/id_token_authentication.md). Truth values are texts there. A token may live as long as its
-job, and a job has one only.
+(doc/ci/secrets/id_token_authentication.md). Booleans are encoded as strings. Each job has one
+token, which can be valid for as long as the job runs.
 """
 
 import re
@@ -12,7 +12,7 @@ from integrations.ci_identity.issuers.port import DIGITS, Claims, Issuer
 
 
 class GitLab(Issuer):
-    """An installation of GitLab; its address is the issuer."""
+    """A GitLab instance. Its URL is the issuer."""
 
     kind = "gitlab"
     title = "GitLab"
@@ -26,11 +26,14 @@ class GitLab(Issuer):
     example = "ref_protected=true"
     refs = frozenset({"ref_path"})
     logged_claims = ("project_path", "ref_path", "sha", "pipeline_id", "job_id")
-    where = "In a job they are $CI_PROJECT_ID and $CI_PROJECT_NAMESPACE_ID."
+    where = "In a job, the IDs are $CI_PROJECT_ID and $CI_PROJECT_NAMESPACE_ID."
 
-    def refusal(self, claims: Claims, wanted: Mapping[str, str]) -> str:
-        """Refuse runs for merge requests: those of forks run in the project itself."""
+    def refusal(self, claims: Claims, required: Mapping[str, str]) -> str:
+        """Reject merge request pipelines, because those from forks can run in the parent project."""
         source = claims.get("pipeline_source")
-        if source == "merge_request_event" and wanted.get("pipeline_source") != source:
-            return "Pipelines of merge requests get a token only where the trust names that source."
+        if source == "merge_request_event" and required.get("pipeline_source") != source:
+            return (
+                "Merge request pipelines get a token only if the trust includes "
+                "pipeline_source=merge_request_event."
+            )
         return ""

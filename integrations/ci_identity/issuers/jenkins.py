@@ -1,8 +1,8 @@
-"""Jenkins with the plug-in "OpenID Connect Provider".
+"""OIDC issuer for Jenkins with the "OpenID Connect Provider" plugin.
 
-Claims: jenkinsci/oidc-provider-plugin, its README and IdTokenCredentials.java. A credential in a team's
-own folder has an issuer and a key of its own; ``sub`` is the job's address. Claim templates are written by
-whoever builds.
+Claims: jenkinsci/oidc-provider-plugin, its README and IdTokenCredentials.java. A credential in a
+team's folder has its own issuer and key, and ``sub`` is the job URL. Custom claims are not used,
+because build authors control their templates.
 """
 
 import re
@@ -11,7 +11,7 @@ from integrations.ci_identity.issuers.port import Issuer
 
 
 class Jenkins(Issuer):
-    """A credential of Jenkins."""
+    """A Jenkins OIDC credential."""
 
     kind = "jenkins"
     title = "Jenkins"
@@ -20,6 +20,6 @@ class Jenkins(Issuer):
     identity = {"sub": re.compile(r"https?://[^\s*]+/job/[^\s*]+/")}
     logged_claims = ("sub", "build_number")
     where = (
-        "The job's own address, $JOB_URL. The issuer stands at the credential, best in the "
-        "team's own folder."
+        "Use the job's URL ($JOB_URL). The issuer is shown on the credential, which should be in "
+        "the team's own folder."
     )

@@ -1,4 +1,4 @@
-"""All kinds of CI, found by their files."""
+"""Discover the supported issuer types."""
 
 from functools import cache
 
@@ -10,27 +10,31 @@ from integrations.ci_identity.issuers.port import Issuer
 
 @cache
 def known() -> dict[str, Issuer]:
-    """Return every kind by its word, in the order of their titles."""
+    """Return all issuer types by key, sorted by title."""
     load_modules(issuers)
     kinds = sorted(Issuer.__subclasses__(), key=lambda kind: kind.title.lower())
     return {kind.kind: kind() for kind in kinds}
 
 
-def kind_for(issuer: str, named: str) -> Issuer:
-    """Return the kind of an issuer: that of its address, else the one that is named.
+def kind_for(issuer: str, requested: str) -> Issuer:
+    """Return the issuer type that matches the URL, or else the requested type.
 
     Raises:
-        InvalidInput: nobody can tell, or the address is surely of another kind; one kind's rules do not hold
-            for another's claims.
+        InvalidInput: the type is unknown or contradicts the URL. One type's rules are unsafe for
+            another type's claims.
     """
-    words = ", ".join(known())
-    if named and named not in known():
-        raise InvalidInput.of("kind", f"{named!r:.40} is no kind that is known here: {words}.")
-    sure = [kind for kind in known().values() if kind.address.fullmatch(issuer)]
-    if sure and named and named != sure[0].kind:
-        raise InvalidInput.of("kind", f"{issuer} is an issuer of {sure[0].title}.")
-    if sure:
-        return sure[0]
-    if not named:
-        raise InvalidInput.of("kind", f"Say of which kind this issuer is: {words}.")
-    return known()[named]
+    choices = ", ".join(known())
+    if requested and requested not in known():
+        raise InvalidInput.of(
+            "kind", f"Unknown issuer type {requested!r:.40}. Use one of {choices}."
+        )
+    matches = [kind for kind in known().values() if kind.address.fullmatch(issuer)]
+    if matches and requested and requested != matches[0].kind:
+        raise InvalidInput.of("kind", f"{issuer} is a {matches[0].title} issuer. Select that type.")
+    if matches:
+        return matches[0]
+    if not requested:
+        raise InvalidInput.of(
+            "kind", f"Cannot infer the issuer type from the URL. Specify one of {choices}."
+        )
+    return known()[requested]

@@ -1,7 +1,7 @@
-"""Service accounts of Kubernetes: jobs of Tekton, Argo and whatever else runs in pods.
+"""OIDC issuer for Kubernetes service accounts, as used by Tekton, Argo and other pods.
 
 Claims: kubernetes.io/docs, "Managing Service Accounts" and "Configure Service Accounts for Pods"
-(projected volumes). A name may be given again after an account was deleted; its uid never is.
+(projected volumes). A deleted account's name can be reused, but its UID cannot.
 """
 
 import re
@@ -10,7 +10,7 @@ from integrations.ci_identity.issuers.port import UUID, Claims, Issuer
 
 
 class Kubernetes(Issuer):
-    """A cluster's own issuer."""
+    """A cluster's service account issuer."""
 
     kind = "kubernetes"
     title = "Kubernetes"
@@ -27,12 +27,12 @@ class Kubernetes(Issuer):
     }
     algorithms = ("RS256", "ES256")
     logged_claims = ("sub", "kubernetes.io/pod/name")
-    where = "kubectl get serviceaccount NAME -o jsonpath='{.metadata.uid}' tells the uid."
+    where = "Run kubectl get serviceaccount NAME -o jsonpath='{.metadata.uid}' to get the UID."
 
     def said(self, claims: Claims, name: str) -> str | None:
-        """Return a claim; its own stand in a tree, as ``kubernetes.io/serviceaccount/uid``."""
+        """Return a claim, resolving nested paths such as ``kubernetes.io/serviceaccount/uid``."""
         first, _, rest = name.partition("/")
-        below = claims.get(first)
-        if rest and isinstance(below, dict):
-            return self.said(below, rest)
+        nested = claims.get(first)
+        if rest and isinstance(nested, dict):
+            return self.said(nested, rest)
         return super().said(claims, name)

@@ -1,4 +1,4 @@
-"""What is asked of a CI that gives its jobs identity tokens."""
+"""Base class for CI systems that issue OIDC identity tokens."""
 
 import re
 from collections.abc import Mapping
@@ -9,26 +9,25 @@ Claims = Mapping[str, Any]
 DIGITS: Final = re.compile(r"[0-9]{1,20}")
 UUID: Final = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 ANY_TAG: Final = "refs/tags/*"
-"""The one value that is no equality: who pushes tags is decided by the CI's own rules."""
+"""The only supported wildcard. The CI system's own rules control who can push tags."""
 
 
 class Issuer:
-    """A kind of CI. Its file is found by its place in this folder.
+    """A type of OIDC issuer. Subclasses in this package are discovered automatically.
 
     Attributes:
-        kind: the word for it in rows and calls.
-        title: its name.
-        address: whether an issuer's address is surely of this kind; another kind may not claim it.
-        usual: the address that needs no typing, if it has one; else ``like`` is an example of them.
-        identity: what never changes hands (numbers, not names), and how it is written: a trust names all
-            of them.
-        further: what a trust may name besides.
-        example: one of them as a line of the form.
-        refs: those of them that may be ``refs/tags/*``.
-        algorithms: how tokens are signed; never taken from the token.
-        audience: where the CI does not let a job choose it; else it is this portal's own address.
-        logged_claims: claims that are kept in the log: which run it was.
-        where: how one finds the identity.
+        kind: the key used in the database and the API.
+        title: the display name.
+        url_pattern: matches issuer URLs that can only be of this type.
+        default_url: the issuer URL, if there is a standard one; otherwise see ``example_url``.
+        identity_claims: the immutable IDs that every trust must specify, with their formats.
+        optional_claims: other claims that a trust can require.
+        example_claim: a sample ``name=value`` line for the form.
+        ref_claims: the optional claims that accept ``refs/tags/*``.
+        algorithms: accepted signature algorithms; never read from the token.
+        audience: the fixed audience, if jobs cannot choose one. Defaults to the Gatehouse URL.
+        logged_claims: claims that identify the run in the audit log.
+        identity_help: tells users where to find the IDs.
     """
 
     kind: ClassVar[str]
@@ -46,26 +45,28 @@ class Issuer:
     where: ClassVar[str]
 
     def said(self, claims: Claims, name: str) -> str | None:
-        """Return a claim as text; None when there is none. CIs write numbers and truth values both ways."""
+        """Return a claim as a string, or None. CI systems encode numbers and booleans inconsistently."""
         value = claims.get(name)
         if isinstance(value, bool):
             return str(value).lower()
         return str(value) if isinstance(value, str | int) else None
 
     def identity_in(self, claims: Claims) -> str | None:
-        """Return the identity in one line; None when a part is missing."""
+        """Return the identity claims joined into one string, or None if one is missing."""
         parts = [self.said(claims, name) for name in self.identity]
         return " ".join(map(str, parts)) if all(parts) else None
 
-    def fits(self, wanted: Mapping[str, str], claims: Claims) -> bool:
-        """Return whether the claims are those of a trust."""
-        return all(self._is(name, value, self.said(claims, name)) for name, value in wanted.items())
+    def fits(self, required: Mapping[str, str], claims: Claims) -> bool:
+        """Return whether the token's claims match those that a trust requires."""
+        return all(
+            self._is(name, value, self.said(claims, name)) for name, value in required.items()
+        )
 
-    def _is(self, name: str, wanted: str, said: str | None) -> bool:
-        if wanted == ANY_TAG and name in self.refs:
-            return said is not None and said.startswith("refs/tags/")
-        return said == wanted
+    def _is(self, name: str, required: str, actual: str | None) -> bool:
+        if required == ANY_TAG and name in self.refs:
+            return actual is not None and actual.startswith("refs/tags/")
+        return actual == required
 
-    def refusal(self, claims: Claims, wanted: Mapping[str, str]) -> str:
-        """Return why such a job gets no token although it is of the right project; nothing when it may."""
+    def refusal(self, claims: Claims, required: Mapping[str, str]) -> str:
+        """Return why an otherwise matching job must be denied, or an empty string."""
         return ""

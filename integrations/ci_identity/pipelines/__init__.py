@@ -1,4 +1,4 @@
-"""A pipeline to copy for each kind of CI. The pages of docs/ci/ show the same, and tests run them."""
+"""Pipeline templates for each CI system. They also appear in docs/ci/, and tests run them."""
 
 import re
 from pathlib import Path
@@ -10,13 +10,12 @@ _EXAMPLE = ("https://gatehouse.example.com", "payments")
 
 
 class Stored(NamedTuple):
-    """How a kind of CI keeps a token.
+    """How to use a stored API token instead of OIDC in a CI system.
 
     Attributes:
-        title: of the CI.
-        where: one puts it, for people.
-        changes: of the pipeline, which otherwise lets the CI vouch for the job: what is found, and what
-            stands there instead.
+        title: the name of the CI system.
+        where: tells users where to store the token.
+        changes: (pattern, replacement) pairs that convert the OIDC template.
     """
 
     title: str
@@ -27,7 +26,7 @@ class Stored(NamedTuple):
 STORED: Final = {
     "github": Stored(
         "GitHub Actions",
-        "Keep the token as the repository's secret GATEHOUSE_TOKEN.",
+        "Store the token as the repository secret GATEHOUSE_TOKEN.",
         (
             (r"\n  id-token: write.*", ""),
             (
@@ -38,40 +37,40 @@ STORED: Final = {
     ),
     "gitlab": Stored(
         "GitLab CI",
-        "Keep the token as the project's masked variable GATEHOUSE_TOKEN.",
+        "Store the token as the masked CI/CD variable GATEHOUSE_TOKEN.",
         ((r"\n  id_tokens:\n.*\n.*", ""), (r"(\n  timeout: 3h).*", r"\1")),
     ),
     "circleci": Stored(
-        "CircleCI", "Keep the token as the project's environment variable GATEHOUSE_TOKEN."
+        "CircleCI", "Store the token as the project environment variable GATEHOUSE_TOKEN."
     ),
     "jenkins": Stored(
         "Jenkins",
-        "Keep the token as a credential of the kind “secret text” with the id gatehouse.",
-        ((r"\n *// Jenkins vouches.*", ""), ("GATEHOUSE_ID_TOKEN", "GATEHOUSE_TOKEN")),
+        "Store the token as a “Secret text” credential with the ID gatehouse.",
+        ((r"\n *// Requires an .*", ""), ("GATEHOUSE_ID_TOKEN", "GATEHOUSE_TOKEN")),
     ),
-    "shell": Stored("A shell, to try it at once", "It works wherever the image was pushed from."),
+    "shell": Stored("Shell (quick test)", "Run this on the machine that pushed the image."),
 }
 
 
 def pipeline_for(kind: str, project: str) -> str:
-    """Return the pipeline of that kind of CI for a project of this portal."""
+    """Return a CI system's template with this installation's URL and the project filled in."""
     (file,) = Path(__file__).parent.glob(f"{kind}.*")
-    portal, name = _EXAMPLE
-    text = file.read_text(encoding="utf-8").replace(portal, str(settings.PUBLIC_URL))
-    for before, after in (
+    example_url, name = _EXAMPLE
+    text = file.read_text(encoding="utf-8").replace(example_url, str(settings.PUBLIC_URL))
+    for prefix, suffix in (
         ("PROJECT: ", ""),
         ("PROJECT = '", "'"),
         ("PROJECT, value: ", ""),
         ("PROJECT=", ""),
     ):
         text = text.replace(
-            f"GATEHOUSE_{before}{name}{after}", f"GATEHOUSE_{before}{project}{after}"
+            f"GATEHOUSE_{prefix}{name}{suffix}", f"GATEHOUSE_{prefix}{project}{suffix}"
         )
     return text
 
 
 def fitted_pipeline(kind: str, project: str, *, to: str, images: int) -> str:
-    """Return the same for so many images, with every kind of report, and for the environment ``to``."""
+    """Return the template adapted to the number of images, all report types and environment ``to``."""
     text = pipeline_for(kind, project).replace("/*.xml", "/*")
     if images <= 1:
         text = re.sub(r"\n.*gatehouse register worker.*", "", text).replace(
@@ -82,16 +81,16 @@ def fitted_pipeline(kind: str, project: str, *, to: str, images: int) -> str:
 
 
 def first_pipeline(kind: str, project: str, *, to: str, with_reports: bool, image: str = "") -> str:
-    """Return the same for a job that keeps a token, and for the first day of a project: it builds one image.
+    """Return a single-image starter pipeline that uses a stored API token.
 
     Args:
-        to: the environment that it asks for.
-        with_reports: whether any environment needs reports. A missing report file is an error.
-        image: the artifact that is bound to a workload, if there is one.
+        to: the target environment.
+        with_reports: whether any environment requires reports. A missing report file is an error.
+        image: the artifact that is bound to a workload, if any.
     """
     text = fitted_pipeline(kind, project, to=to, images=1)
-    for found, instead in STORED[kind].changes:
-        text = re.sub(found, instead, text)
+    for pattern, replacement in STORED[kind].changes:
+        text = re.sub(pattern, replacement, text)
     if image:
         text = text.replace(f"/{project}-api@", f"/{image}@")
         text = text.replace("register api.json", f"register api.json --name {image}")

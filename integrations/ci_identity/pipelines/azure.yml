@@ -3,8 +3,8 @@ trigger:
   tags: {include: ["v*"]}
 steps:
   - checkout: self
-    fetchDepth: 0                # who wrote a change may not approve it, so all of them are counted
-  - bash: make images            # yours: docker buildx build --push --metadata-file api.json, and the tests
+    fetchDepth: 0                # full history, so that authors cannot approve their own changes
+  - bash: make images            # your build and tests: docker buildx build --push --metadata-file api.json
   - bash: |
       set -e
       curl -fsSL "$GATEHOUSE_URL/cli/gatehouse" -o gatehouse

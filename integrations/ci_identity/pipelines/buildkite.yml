@@ -6,7 +6,7 @@ steps:
       GATEHOUSE_URL: https://gatehouse.example.com
       GATEHOUSE_PROJECT: payments
     commands:
-      - make images              # yours: docker buildx build --push --metadata-file api.json, and the tests
+      - make images              # your build and tests: docker buildx build --push --metadata-file api.json
       - curl -fsSL "$$GATEHOUSE_URL/cli/gatehouse" -o gatehouse
       - python3 gatehouse register api.json --report 'reports/api/*.xml'
       - python3 gatehouse release

@@ -9,10 +9,10 @@ jobs:
       GATEHOUSE_PROJECT: payments
     steps:
       - checkout
-      - run: make images         # yours: docker buildx build --push --metadata-file api.json, and the tests
+      - run: make images         # your build and tests: docker buildx build --push --metadata-file api.json
       - run:
           name: Release
-          no_output_timeout: 2h  # people are asked
+          no_output_timeout: 2h  # allows time for approvals
           command: |
             curl -fsSL "$GATEHOUSE_URL/cli/gatehouse" -o gatehouse
             python3 gatehouse register api.json --report 'reports/api/*.xml'

@@ -5,7 +5,7 @@ on:
     tags: ["v*"]
 permissions:
   contents: read
-  id-token: write                # GitHub vouches for the job: no secret is stored
+  id-token: write                # authenticate with OIDC instead of a stored secret
 env:
   GATEHOUSE_URL: https://gatehouse.example.com
   GATEHOUSE_PROJECT: payments
@@ -15,8 +15,8 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0         # who wrote a change may not approve it, so all of them are counted
-      - run: make images         # yours: docker buildx build --push --metadata-file api.json, and the tests
+          fetch-depth: 0         # full history, so that authors cannot approve their own changes
+      - run: make images         # your build and tests: docker buildx build --push --metadata-file api.json
       - run: |
           curl -fsSL "$GATEHOUSE_URL/cli/gatehouse" -o gatehouse
           python3 gatehouse register api.json --report 'reports/api/*.xml'

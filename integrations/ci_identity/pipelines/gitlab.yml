@@ -3,16 +3,16 @@ release:
   image: python:3.13
   rules:
     - if: $CI_COMMIT_TAG
-  timeout: 3h                    # GitLab's identity token lasts as long as the job may
+  timeout: 3h                    # also sets the lifetime of the identity token
   id_tokens:
-    GATEHOUSE_ID_TOKEN:          # GitLab vouches for the job: no secret is stored
+    GATEHOUSE_ID_TOKEN:          # authenticate with OIDC instead of a stored secret
       aud: https://gatehouse.example.com
   variables:
     GATEHOUSE_URL: https://gatehouse.example.com
     GATEHOUSE_PROJECT: payments
-    GIT_DEPTH: "0"               # who wrote a change may not approve it, so all of them are counted
+    GIT_DEPTH: "0"               # full history, so that authors cannot approve their own changes
   script:
-    - make images                # yours: docker buildx build --push --metadata-file api.json, and the tests
+    - make images                # your build and tests: docker buildx build --push --metadata-file api.json
     - curl -fsSL "$GATEHOUSE_URL/cli/gatehouse" -o gatehouse
     - python3 gatehouse register api.json --report 'reports/api/*.xml'
     - python3 gatehouse register worker.json --report 'reports/worker/*.xml'

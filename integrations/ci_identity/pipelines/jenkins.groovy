@@ -9,8 +9,8 @@ pipeline {
     stage('Release') {
       when { buildingTag() }
       steps {
-        sh 'make images'         // yours: docker buildx build --push --metadata-file api.json, and the tests
-        // Jenkins vouches for the job: a credential "OpenID Connect id token" in the team's own folder
+        sh 'make images'         // your build and tests: docker buildx build --push --metadata-file api.json
+        // Requires an "OpenID Connect id token" credential in the team's own folder
         withCredentials([string(credentialsId: 'gatehouse', variable: 'GATEHOUSE_ID_TOKEN')]) {
           sh '''
             curl -fsSL "$GATEHOUSE_URL/cli/gatehouse" -o gatehouse

@@ -1,4 +1,4 @@
-# A job that stops when an image is not approved, such as a PreSync hook of Argo CD
+# Fails unless the image is approved. Can be used as an Argo CD PreSync hook.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -2,6 +2,6 @@ export GATEHOUSE_URL=https://gatehouse.example.com
 export GATEHOUSE_PROJECT=payments
 export GATEHOUSE_TOKEN=gh_…
 curl -fsSL "$GATEHOUSE_URL/cli/gatehouse" -o gatehouse
-# The image as you pushed it.
-python3 gatehouse ship production --version 1.0.0 --reason "The first release" \
+# Replace the image reference with the one you pushed.
+python3 gatehouse ship production --version 1.0.0 --reason "First release" \
   --artifact "registry.example.com/payments-api@sha256:…" --report 'reports/*'

@@ -1,1 +1,1 @@
-"""Pages of the app."""
+"""Pages for OIDC trusts."""

@@ -1,4 +1,4 @@
-"""Which pipelines sign in as a machine, without a secret."""
+"""Pages that list, add and revoke a service account's OIDC trusts."""
 
 from typing import Any
 
@@ -24,60 +24,62 @@ _SHOWN = 100
 
 
 class WhomItTrusts(Page):
-    """The jobs that a machine trusts, and the pipeline to copy."""
+    """Lists a service account's trusts and shows a pipeline template."""
 
     template_name = "ci_identity/trusts.html"
 
     @cached_property
     def account(self) -> ServiceAccount:
-        """The machine that the address names."""
+        """The service account in the URL."""
         visible = ServiceAccount.objects.visible_to(self.caller).select_related("user", "project")
         return get_object_or_404(visible, user__username=self.kwargs["username"])
 
     @cached_property
     def kind(self) -> Issuer:
-        """The kind of CI that the address names; GitHub where it names none."""
+        """The issuer type in the URL. Defaults to GitHub."""
         kind = known().get(self.kwargs.get("kind", "github"))
         if kind is None:
             raise Http404
         return kind
 
     def back(self) -> str:
-        """Stay with the pipeline: it is copied next."""
+        """Return to the same tab, because the user copies the pipeline next."""
         return self._address(self.kwargs.get("kind", "github"))
 
     def _address(self, kind: str) -> str:
         return reverse("ci-identity:trusts-of", args=[self.kwargs["username"], kind])
 
     def context(self) -> dict[str, Any]:
-        """Show whom the machine trusts."""
-        machine = self.account.user
+        account_user = self.account.user
         may_manage = allowed(self.caller, Permission.MANAGE_SERVICE_ACCOUNTS, self.account.project)
         trusts = Trust.objects.filter(account=self.account, ended_at=None)
         return {
             "account": self.account,
-            "machine": machine,
+            "machine": account_user,
             "crumbs": [
-                ("Machines", reverse("catalog:service-accounts")),
-                (machine.username, reverse("catalog:service-account", args=[machine.username])),
+                ("Service accounts", reverse("catalog:service-accounts")),
+                (
+                    account_user.username,
+                    reverse("catalog:service-account", args=[account_user.username]),
+                ),
             ],
             "tabs": [
                 {
-                    "label": each.title,
-                    "url": self._address(each.kind),
-                    "is_current": each is self.kind,
+                    "label": issuer_type.title,
+                    "url": self._address(issuer_type.kind),
+                    "is_current": issuer_type is self.kind,
                 }
-                for each in known().values()
+                for issuer_type in known().values()
             ],
             "kind": self.kind,
-            "trusts": [(each, known()[each.kind].title) for each in trusts[:_SHOWN]],
-            "may_manage": may_manage and machine.is_active,
-            "may_act": memberships_of(machine, self.caller).exists(),
+            "trusts": [(trust, known()[trust.kind].title) for trust in trusts[:_SHOWN]],
+            "may_manage": may_manage and account_user.is_active,
+            "may_act": memberships_of(account_user, self.caller).exists(),
             "pipeline": self._pipeline(),
         }
 
     def _pipeline(self) -> str:
-        """Return one that asks for the first environment: a later one may take only what ran there."""
+        """Return a pipeline for the first environment, because later ones may require promotion."""
         project = self.account.project
         first = Environment.objects.in_use().filter(project=project).order_by("position").first()
         images = project.artifacts.filter(kind=ArtifactKind.IMAGE).count()
@@ -87,24 +89,21 @@ class WhomItTrusts(Page):
 
 
 class TrustsPage(FormPage, WhomItTrusts):
-    """``/service-accounts/<username>/trusts/<kind>/``: with the form to trust more."""
+    """``/service-accounts/<username>/trusts/<kind>/``, with the form to add a trust."""
 
     def form(self, data: Any = None) -> forms.Form:
-        """Return the form for this kind of CI."""
         self.typed = TrustForm(self.kind, data)
         return self.typed
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Trust them."""
         trust(self.account, **self.typed.trusted(), by=self.caller)
-        return f"These jobs may act as {self.account.user.username} now. Copy the pipeline below."
+        return f"OIDC trust added for {self.account.user.username}. Copy the pipeline below."
 
 
 class EndTrust(PageAction, WhomItTrusts):
     """``/service-accounts/<username>/trusts/<pk>/end/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """End it."""
         row = get_object_or_404(Trust, account=self.account, pk=self.kwargs["pk"])
         end_trust(row, by=self.caller)
-        return f"These jobs may no longer act as {self.account.user.username}."
+        return f"OIDC trust revoked for {self.account.user.username}."

@@ -12,37 +12,42 @@ _SECONDS = {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86400}
 
 
 def duration(text: str) -> float:
-    """Return the seconds of 90, 30m or 2h."""
-    found = _TIME.fullmatch(text)
-    if found is None:
-        raise argparse.ArgumentTypeError(f"{text!r} is no time. Write 90, 30m or 2h.")
-    return float(found[1]) * _SECONDS[found[2]]
+    """Parse a duration such as 90, 30m or 2h into seconds."""
+    match = _TIME.fullmatch(text)
+    if match is None:
+        raise argparse.ArgumentTypeError(
+            f"invalid duration {text!r}; use a value such as 90, 30m or 2h"
+        )
+    return float(match[1]) * _SECONDS[match[2]]
 
 
 class InOrder(argparse.Action):
-    """Keeps flags in the order in which they came: a report is about the artifact before it."""
+    """Collects options in order, because each report belongs to the preceding artifact."""
 
     def __call__(self, parser: Any, namespace: Any, values: Any, option_string: Any = None) -> None:
-        """Note one."""
-        namespace.things = [*(namespace.things or ()), (self.option_strings[0], values)]
+        """Append the option and its value."""
+        namespace.ordered_options = [
+            *(namespace.ordered_options or ()),
+            (self.option_strings[0], values),
+        ]
 
 
 def given(value: str) -> str:
-    """Refuse an empty value: a variable that is not set must not mean the default."""
+    """Reject an empty value, so that an unset variable does not select the default."""
     if not value.strip():
-        raise argparse.ArgumentTypeError("it is empty; is the variable set?")
+        raise argparse.ArgumentTypeError("the value is empty; check that the variable is set")
     return value
 
 
 def approval_job(job: str) -> str:
-    """Refuse to leave a job on hold where there is none."""
+    """Reject ``--hold`` outside CircleCI."""
     if not os.environ.get("CIRCLE_WORKFLOW_ID"):
-        raise argparse.ArgumentTypeError("only CircleCI has approval jobs. Use --wait.")
+        raise argparse.ArgumentTypeError("approval jobs are only available in CircleCI; use --wait")
     return given(job)
 
 
 def texts(parser: argparse.ArgumentParser, **flags: str) -> None:
-    """Add flags that take a text; each may be a variable too: --since is GATEHOUSE_SINCE."""
+    """Add string options that default to environment variables: --since to GATEHOUSE_SINCE."""
     for name, help_text in flags.items():
         default = os.environ.get(f"GATEHOUSE_{name.upper()}") or None
         flag = f"--{name.replace('_', '-')}"
@@ -50,117 +55,139 @@ def texts(parser: argparse.ArgumentParser, **flags: str) -> None:
 
 
 def for_every_command() -> argparse.ArgumentParser:
-    """Return the flags that all commands take."""
+    """Return a parser with the options that all commands share."""
     flags = argparse.ArgumentParser(add_help=False)
     texts(
         flags,
-        url="where the portal is",
-        project="the project's short name",
-        version="of this build; the tag that is built, or else the commit",
-        token_file="holds the token; - is standard input",
-        ca_file="certificates (PEM) under which the portal is believed",
+        url="Gatehouse URL",
+        project="project slug",
+        version="version of this build (default: the Git tag, or else the commit)",
+        token_file="file that contains the API token; use - for standard input",
+        ca_file="CA certificates (PEM) for verifying the server",
     )
-    flags.add_argument("--no-oidc", action="store_true", help="do not sign in by the CI's word")
+    flags.add_argument(
+        "--no-oidc", action="store_true", help="do not sign in with the CI system's OIDC token"
+    )
     output = os.environ.get("GATEHOUSE_OUTPUT", "text")
     flags.add_argument("--output", choices=("text", "json"), default=output)
-    flags.add_argument("--quiet", action="store_true", help="print problems only")
+    flags.add_argument("--quiet", action="store_true", help="print only warnings and errors")
     return flags
 
 
 def about_artifacts(parser: argparse.ArgumentParser) -> None:
-    """Add what can be said about something that was built."""
+    """Add the options that describe an artifact."""
     texts(
         parser,
-        name="of the artifact, where it is not that of the image or the file",
+        name="artifact name (default: the image or file name)",
         kind="image, model, dataset, package, chart or file",
-        since="the last release, as a tag or commit: authors are counted from there",
+        since="tag or commit of the previous release; authors are collected from there",
     )
 
 
 def about_reports(parser: argparse.ArgumentParser) -> None:
-    """Add what can be said about a report."""
+    """Add the options that describe a report."""
     texts(
         parser,
-        report_name="the job or check that the report is of",
-        report_kind="of the report; the portal finds it out",
+        report_name="name of the job or check that produced the report",
+        report_kind="report type (default: detected automatically)",
     )
 
 
 def about_requests(parser: argparse.ArgumentParser) -> None:
-    """Add what can be said when one asks for an environment."""
+    """Add the options that describe a change request."""
     parser.add_argument("environment", type=given)
     texts(
         parser,
-        reason="what it is for; people decide by it",
-        not_before="when to begin at the earliest, as 2027-01-10T07:00:00+01:00",
-        when="next_window, to begin when the next change window opens",
-        ticket="key or address of the ticket that asks for it",
-        incident="number or address of the incident that an emergency change mends",
+        reason="reason for the change, shown to approvers",
+        not_before="earliest start time, such as 2027-01-10T07:00:00+01:00",
+        when="use next_window to start when the next change window opens",
+        ticket="key or URL of the related ticket",
+        incident="number or URL of the incident that an emergency change fixes",
     )
     kinds = ("promotion", "rollback", "emergency")
     parser.add_argument("--change-kind", choices=kinds, default="promotion")
-    either = parser.add_mutually_exclusive_group()
-    either.add_argument("--wait", action="store_true", help="wait for the verdict")
-    help_text = "the approval job of CircleCI behind this one; Gatehouse approves it"
-    either.add_argument("--hold", type=approval_job, help=help_text, metavar="JOB")
+    exclusive = parser.add_mutually_exclusive_group()
+    exclusive.add_argument("--wait", action="store_true", help="wait for the verdict")
+    help_text = "name of the next CircleCI approval job, which Gatehouse will approve"
+    exclusive.add_argument("--hold", type=approval_job, help=help_text, metavar="JOB")
 
 
-RUN_HELP = "id of this pipeline run, which uses up the approval; default: the CI's own"
+RUN_HELP = "ID of the pipeline run that uses the approval (default: from the CI system)"
 
 
 def about_waiting(parser: argparse.ArgumentParser) -> None:
-    """Add what can be said about the wait for a verdict."""
-    ends = ("deployed", "approved", "clearance")
+    """Add the options that control waiting for a verdict."""
+    wait_targets = ("deployed", "approved", "clearance")
     help_text = "use clearance if this pipeline deploys: approved is also true during a freeze"
-    parser.add_argument("--for", dest="wait_for", choices=ends, default="deployed", help=help_text)
+    parser.add_argument(
+        "--for", dest="wait_for", choices=wait_targets, default="deployed", help=help_text
+    )
     texts(parser, run=RUN_HELP)
-    parser.add_argument("--timeout", type=duration, default=3600.0, help="90, 30m or 2h; 1h")
-    more = "go on waiting while a gate blocks, such as for a report of another job"
-    parser.add_argument("--through-blocks", action="store_true", help=more)
-    texts(parser, dotenv="a file to leave the change request's number in")
+    parser.add_argument(
+        "--timeout",
+        type=duration,
+        default=3600.0,
+        help="maximum wait, such as 90, 30m or 2h (default: 1h)",
+    )
+    blocks_help = "keep waiting while a gate fails, for example until another job uploads a report"
+    parser.add_argument("--through-blocks", action="store_true", help=blocks_help)
+    texts(parser, dotenv="dotenv file to append the change request number to")
 
 
 def of_register(parser: argparse.ArgumentParser) -> None:
-    """Add the words of register."""
-    parser.add_argument("what", type=given, metavar="IMAGE@DIGEST|FILE")
-    parser.add_argument("--report", type=given, action="append", metavar="FILE", help="about it")
+    """Add the arguments of ``register``."""
+    parser.add_argument("reference", type=given, metavar="IMAGE@DIGEST|FILE")
+    parser.add_argument(
+        "--report",
+        type=given,
+        action="append",
+        metavar="FILE",
+        help="report to upload for the artifact",
+    )
     about_artifacts(parser)
     about_reports(parser)
 
 
 def of_report(parser: argparse.ArgumentParser) -> None:
-    """Add the words of report."""
+    """Add the arguments of ``report``."""
     parser.add_argument("files", type=given, nargs="+", metavar="FILE")
-    texts(parser, artifact="what it is about, where there are several")
+    texts(parser, artifact="artifact that the reports belong to, if the version has several")
     about_reports(parser)
 
 
 def of_release(parser: argparse.ArgumentParser) -> None:
-    """Add the words of release."""
-    help_text = "one that is in it; all that are registered as this version, when left out"
+    """Add the arguments of ``release``."""
+    help_text = "artifact to include (default: all that are registered with this version)"
     parser.add_argument("--artifact", type=given, action="append", metavar="NAME", help=help_text)
-    texts(parser, notes_file="what is new in it")
+    texts(parser, notes_file="file that contains the release notes")
 
 
 def of_request(parser: argparse.ArgumentParser) -> None:
-    """Add the words of request."""
+    """Add the arguments of ``request``."""
     about_requests(parser)
     about_waiting(parser)
 
 
 def of_ship(parser: argparse.ArgumentParser) -> None:
-    """Add the words of ship."""
-    what: dict[str, Any] = {"action": InOrder, "type": given, "dest": "things"}
-    parser.add_argument("--artifact", metavar="IMAGE@DIGEST|FILE", help="once for each", **what)
-    parser.add_argument("--report", metavar="FILE", help="about the artifact before it", **what)
-    texts(parser, since="the last release, as a tag or commit: authors are counted from there")
+    """Add the arguments of ``ship``."""
+    ordered: dict[str, Any] = {"action": InOrder, "type": given, "dest": "ordered_options"}
+    parser.add_argument(
+        "--artifact",
+        metavar="IMAGE@DIGEST|FILE",
+        help="artifact to include; can be repeated",
+        **ordered,
+    )
+    parser.add_argument(
+        "--report", metavar="FILE", help="report for the preceding artifact", **ordered
+    )
+    texts(parser, since="tag or commit of the previous release; authors are collected from there")
     parser.set_defaults(name="", kind="")
     about_reports(parser)
     of_request(parser)
 
 
 def of_wait(parser: argparse.ArgumentParser) -> None:
-    """Add the words of wait."""
+    """Add the arguments of ``wait``."""
     parser.add_argument("change_request", type=given, nargs="?", metavar="CR-42")
     about_waiting(parser)
 
@@ -173,18 +200,18 @@ def of_finish(parser: argparse.ArgumentParser) -> None:
 
 
 def of_verify(parser: argparse.ArgumentParser) -> None:
-    """Add the words of verify."""
-    parser.add_argument("what", type=given, metavar="IMAGE@DIGEST|FILE")
+    """Add the arguments of ``verify``."""
+    parser.add_argument("reference", type=given, metavar="IMAGE@DIGEST|FILE")
     parser.add_argument("--environment", type=given, required=True)
     about_artifacts(parser)
 
 
 def of_withdraw(parser: argparse.ArgumentParser) -> None:
-    """Add the words of withdraw."""
+    """Add the arguments of ``withdraw``."""
     parser.add_argument("change_request", type=given, metavar="CR-42")
-    texts(parser, comment="why")
+    texts(parser, comment="reason for withdrawing")
 
 
 def of_environment(parser: argparse.ArgumentParser) -> None:
-    """Add the words of what is asked about an environment."""
+    """Add the positional environment argument."""
     parser.add_argument("environment", type=given)

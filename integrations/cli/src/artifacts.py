@@ -15,52 +15,53 @@ from integrations.cli.src.files import read_text
 from integrations.cli.src.git import FROM_THE_BEGINNING, Checkout
 
 MAX_AUTHORS = 450
-"""The portal accepts 500; the rest is left for authors who are added later."""
+"""The server accepts 500. The remainder is reserved for authors who are added later."""
 _DIGEST = re.compile(r"sha256:[0-9a-f]{64}")
 _IMAGE = re.compile(r"(?P<uri>[^@\s]+?)(:[\w][\w.-]{0,127})?@(?P<digest>sha256:[0-9a-f]{64})")
 
 
-def version_of(settings: argparse.Namespace) -> str:
-    """Return the label of this build: as named, else the tag that is built, else the commit."""
-    if settings.version:
-        return str(settings.version)
+def version_of(args: argparse.Namespace) -> str:
+    """Return the build's version: the option if given, else the Git tag, else the commit."""
+    if args.version:
+        return str(args.version)
     tag = filled(this_ci().tag)
     if tag.startswith("refs/tags/"):
         return re.sub(r"[^A-Za-z0-9.+_-]+", "-", tag[len("refs/tags/") :])
     commit = filled(this_ci().commit) or Checkout().commit
     if not commit:
-        raise Stop(WRONG_USE, "Name the version: --version or GATEHOUSE_VERSION.")
+        raise Stop(WRONG_USE, "No version specified. Use --version or set GATEHOUSE_VERSION.")
     return commit[:12]
 
 
-def described(what: str, settings: argparse.Namespace) -> dict[str, Any]:
-    """Return name, kind, digest and place of an image by its digest, or of a file."""
-    if os.path.isfile(what):
-        thing = of_buildx(what) or of_file(what)
-    elif found := _IMAGE.fullmatch(what):
-        thing = of_image(found["uri"], found["digest"])
-    elif _DIGEST.fullmatch(what) and settings.name:
-        thing = {"artifact": settings.name, "kind": "image", "digest": what}
+def described(reference: str, args: argparse.Namespace) -> dict[str, Any]:
+    """Return the name, kind, digest and URI of an image reference or a file."""
+    if os.path.isfile(reference):
+        description = of_buildx(reference) or of_file(reference)
+    elif match := _IMAGE.fullmatch(reference):
+        description = of_image(match["uri"], match["digest"])
+    elif _DIGEST.fullmatch(reference) and args.name:
+        description = {"artifact": args.name, "kind": "image", "digest": reference}
     else:
         raise Stop(
             WRONG_USE,
-            f"{what} is neither an image with its digest (registry.example.com/api@sha256:…) nor a file. "
-            "Push first; then the registry, or docker buildx with --metadata-file, tells the digest.",
+            f"{reference} is not a file or an image with a digest "
+            "(registry.example.com/api@sha256:…). Push the image first, then get the digest from "
+            "the registry or from docker buildx --metadata-file.",
         )
-    if settings.name:
-        thing["artifact"] = settings.name
-    if settings.kind:
-        thing["kind"] = settings.kind
-    return thing
+    if args.name:
+        description["artifact"] = args.name
+    if args.kind:
+        description["kind"] = args.kind
+    return description
 
 
 def of_image(uri: str, digest: str) -> dict[str, Any]:
-    """Return an image; its name is the last part of its place."""
+    """Describe an image. Its name is the last segment of its URI."""
     return {"artifact": uri.rpartition("/")[2], "kind": "image", "digest": digest, "uri": uri}
 
 
 def of_buildx(path: str) -> dict[str, Any] | None:
-    """Return the image that a file tells of which ``docker buildx build --metadata-file`` wrote."""
+    """Describe the image in a ``docker buildx build --metadata-file`` file; None for other files."""
     if not path.endswith(".json") or os.path.getsize(path) > 1_000_000:
         return None
     try:
@@ -72,27 +73,27 @@ def of_buildx(path: str) -> dict[str, Any] | None:
 
 
 def of_file(path: str) -> dict[str, Any]:
-    """Return a file by the hash of its bytes."""
+    """Describe a file by its SHA-256 digest."""
     from hashlib import sha256
 
-    total = sha256()
+    hasher = sha256()
     with open(path, "rb") as file:
         while block := file.read(1 << 20):
-            total.update(block)
+            hasher.update(block)
     kind = "package" if path.endswith((".whl", ".tar.gz", ".deb", ".rpm", ".jar")) else "file"
     return {
         "artifact": os.path.basename(path),
         "kind": kind,
-        "digest": f"sha256:{total.hexdigest()}",
+        "digest": f"sha256:{hasher.hexdigest()}",
     }
 
 
 def source_of(
-    portal: Portal, artifact: str, settings: argparse.Namespace, start: str | None = None
+    client: Portal, artifact: str, args: argparse.Namespace, start: str | None = None
 ) -> dict[str, Any]:
-    """Return where it came from and who wrote it since the version that was registered before.
+    """Return the build's source details and its authors since the last registered version.
 
-    `start` is the starting commit that the portal has recorded, if it rejected the computed one.
+    `start` is the starting commit that the server has recorded, if it rejected the computed one.
     """
     checkout, ci = Checkout(), this_ci()
     source: dict[str, Any] = {
@@ -100,19 +101,20 @@ def source_of(
         "commit": checkout.commit or filled(ci.commit),
     }
     if checkout.why_not:
-        portal.voice.warn(
-            f"Nobody can tell who wrote this, and policies may ask: {checkout.why_not}."
+        client.voice.warn(
+            f"Cannot determine the commit authors, which policies may require: {checkout.why_not}."
         )
         return {name: value for name, value in source.items() if value}
-    earlier = portal.get(f"{portal.project}artifact-versions/", artifact=artifact)["results"]
-    since = checkout.since(settings.since, (each["source"]["commit"] for each in earlier))
-    authors, are_hidden = checkout.authors(since)
-    if are_hidden:
+    earlier = client.get(f"{client.project}artifact-versions/", artifact=artifact)["results"]
+    since = checkout.since(args.since, (previous["source"]["commit"] for previous in earlier))
+    authors, is_truncated = checkout.authors(since)
+    if is_truncated:
         raise Stop(
             WRONG_USE,
-            "This is a shallow clone: it hides who wrote the commits since the last release, and nobody may "
-            "approve their own work. Fetch the whole history (GitHub: fetch-depth: 0, GitLab: GIT_DEPTH: 0, "
-            "Jenkins: no shallow clone, anywhere: git fetch --unshallow).",
+            "Cannot determine the authors since the last release because this is a shallow "
+            "clone. Gatehouse needs them to prevent self-approval. Fetch the full history "
+            "(GitHub: fetch-depth: 0, GitLab: GIT_DEPTH: 0, Jenkins: disable shallow clone, "
+            "elsewhere: git fetch --unshallow).",
         )
     source |= (
         {"authors": authors, "authors_since": since}
@@ -121,7 +123,7 @@ def source_of(
     )
     if since == FROM_THE_BEGINNING:
         if start is None:
-            start = checkout.starting_commit(portal.get(portal.project)["created_at"])
+            start = checkout.starting_commit(client.get(client.project)["created_at"])
         since = checkout.since("", [start])
         if since != FROM_THE_BEGINNING:
             recent = checkout.authors(since)[0]
@@ -133,40 +135,44 @@ def source_of(
     return {name: value for name, value in source.items() if value}
 
 
-def register(portal: Portal, what: str, settings: argparse.Namespace) -> dict[str, Any]:
-    """Register one artifact version and return it; the same again is the same."""
-    thing = described(what, settings)
-    version = version_of(settings)
-    known = portal.get(
-        f"{portal.project}artifact-versions/", artifact=thing["artifact"], version=version
+def register(client: Portal, reference: str, args: argparse.Namespace) -> dict[str, Any]:
+    """Register an artifact version and return it. Idempotent."""
+    description = described(reference, args)
+    version = version_of(args)
+    existing = client.get(
+        f"{client.project}artifact-versions/", artifact=description["artifact"], version=version
     )
-    for found in known["results"]:
-        if found["digest"] == thing["digest"]:  # who wrote it was said then
-            portal.voice.say(f"{found['artifact']} {version} was registered before.")
-            return dict(found)
-    body = {**thing, "version": version, "source": source_of(portal, thing["artifact"], settings)}
+    for candidate in existing["results"]:
+        if candidate["digest"] == description["digest"]:  # its authors were recorded then
+            client.voice.say(f"{candidate['artifact']} {version} is already registered.")
+            return dict(candidate)
+    body = {
+        **description,
+        "version": version,
+        "source": source_of(client, description["artifact"], args),
+    }
     try:
-        made = portal.post(f"{portal.project}artifact-versions/", body)
-    except Stop as stop:
-        wrong = stop.problem.get("errors", {})
-        if "artifact" in wrong:
-            sentence = (
-                f"{thing['artifact']!r} is no name for it. {stop.sentence} "
-                "register --name gives another."
+        created = client.post(f"{client.project}artifact-versions/", body)
+    except Stop as error:
+        field_errors = error.problem.get("errors", {})
+        if "artifact" in field_errors:
+            message = (
+                f"Invalid artifact name {description['artifact']!r}. {error.sentence} Use "
+                "register --name to choose another."
             )
-            raise Stop(stop.status, sentence, stop.problem) from stop
-        if not {"source.build_url", "source.starting_commit"} & wrong.keys():
+            raise Stop(error.status, message, error.problem) from error
+        if not {"source.build_url", "source.starting_commit"} & field_errors.keys():
             raise
-        if "source.starting_commit" in wrong:
-            recorded = stop.problem.get("starting_commit", "")
-            body["source"] = source_of(portal, thing["artifact"], settings, recorded)
-        if "source.build_url" in wrong:
-            portal.voice.warn(f"The build's address is left out: {stop.sentence}")
+        if "source.starting_commit" in field_errors:
+            recorded = error.problem.get("starting_commit", "")
+            body["source"] = source_of(client, description["artifact"], args, recorded)
+        if "source.build_url" in field_errors:
+            client.voice.warn(f"Omitting the build URL: {error.sentence}")
             del body["source"]["build_url"]
-        made = portal.post(f"{portal.project}artifact-versions/", body)
-    count = len(made["source"]["authors"])
+        created = client.post(f"{client.project}artifact-versions/", body)
+    count = len(created["source"]["authors"])
     authors = "1 author" if count == 1 else f"{count} authors"
-    portal.voice.say(
-        f"Registered {made['artifact']} {version} as {made['digest'][:19]}…, {authors}."
+    client.voice.say(
+        f"Registered {created['artifact']} {version} as {created['digest'][:19]}…, {authors}."
     )
-    return dict(made)
+    return dict(created)

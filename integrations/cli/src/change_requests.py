@@ -17,69 +17,69 @@ UNFINISHED = (
 """States of a change request, the most advanced first."""
 
 
-def ask_for(portal: Portal, release: int | str, settings: argparse.Namespace) -> int:
-    """Open a change request and return its number; one that is on its way already is followed."""
-    wanted = str(settings.version_there)
-    now = portal.get(f"{portal.project}environments/{settings.environment}/")
-    if now["release"] == wanted and now["change_request"] and not now["doubts"]:
-        portal.voice.say(f"{wanted} is on {settings.environment} already.")
-        return int(now["change_request"])
+def ask_for(client: Portal, release: int | str, args: argparse.Namespace) -> int:
+    """Submit a change request and return its number. Reuses one that is already open."""
+    version = str(args.release_version)
+    current = client.get(f"{client.project}environments/{args.environment}/")
+    if current["release"] == version and current["change_request"] and not current["doubts"]:
+        client.voice.say(f"{version} is already deployed to {args.environment}.")
+        return int(current["change_request"])
     build = filled(this_ci().build)
     body = {
         "release": release,
-        "environment": settings.environment,
-        "kind": settings.change_kind,
-        "reason": settings.reason or f"Release {wanted}" + (f", built by {build}" if build else ""),
+        "environment": args.environment,
+        "kind": args.change_kind,
+        "reason": args.reason or f"Release {version}" + (f", built by {build}" if build else ""),
     }
     for name in ("not_before", "when", "ticket", "incident"):
-        if getattr(settings, name):
-            body[name] = getattr(settings, name)
+        if getattr(args, name):
+            body[name] = getattr(args, name)
     try:
-        made = portal.post(f"{portal.project}change-requests/", body)
-    except Stop as stop:
-        if "change_request" not in stop.problem:
+        created = client.post(f"{client.project}change-requests/", body)
+    except Stop as error:
+        if "change_request" not in error.problem:
             raise
-        return int(stop.problem["change_request"])
-    return int(made["number"])
+        return int(error.problem["change_request"])
+    return int(created["number"])
 
 
 def number_of(text: str) -> int:
-    """Return the number of CR-42."""
-    found = re.fullmatch(r"(?:CR-)?(\d{1,18})", text, re.IGNORECASE)
-    if found is None:
-        raise Stop(WRONG_USE, f"{text!r} is no change request. Write it as CR-42.")
-    return int(found[1])
+    """Parse a reference such as CR-42 into its number."""
+    match = re.fullmatch(r"(?:CR-)?(\d{1,18})", text, re.IGNORECASE)
+    if match is None:
+        raise Stop(WRONG_USE, f"Invalid change request {text!r}. Use the format CR-42.")
+    return int(match[1])
 
 
-def hand_on(portal: Portal, number: int, settings: argparse.Namespace) -> None:
-    """Tell the address, and leave the number for later steps of the pipeline."""
-    url = f"{portal.url}/change-requests/CR-{number}/"
-    portal.voice.say(f"CR-{number}: {url}")
-    portal.voice.result.update(change_request=number, url=url)
+def hand_on(client: Portal, number: int, args: argparse.Namespace) -> None:
+    """Print the change request's URL and export its number for later pipeline steps."""
+    url = f"{client.url}/change-requests/CR-{number}/"
+    client.voice.say(f"CR-{number}: {url}")
+    client.voice.result.update(change_request=number, url=url)
     for path, names in (
         (os.environ.get("GITHUB_OUTPUT"), ("change-request", "url")),
-        (settings.dotenv, ("GATEHOUSE_CHANGE_REQUEST", "GATEHOUSE_CHANGE_REQUEST_URL")),
+        (args.dotenv, ("GATEHOUSE_CHANGE_REQUEST", "GATEHOUSE_CHANGE_REQUEST_URL")),
     ):
         if path:
             with open(path, "a", encoding="utf-8") as file:
                 file.write(f"{names[0]}=CR-{number}\n{names[1]}={url}\n")
 
 
-def leave_on_hold(portal: Portal, number: int, settings: argparse.Namespace) -> None:
-    """Let the portal approve the approval job behind this one; nothing runs until then."""
+def leave_on_hold(client: Portal, number: int, args: argparse.Namespace) -> None:
+    """Ask Gatehouse to approve the next CircleCI approval job once the change is cleared."""
     body = {
         "system": "circleci",
         "run": os.environ["CIRCLE_WORKFLOW_ID"],
-        "job": settings.hold,
+        "job": args.hold,
         "change_request": f"CR-{number}",
     }
-    portal.post(f"{portal.project}environments/{settings.environment}/gate/", body)
-    portal.voice.say(f"{settings.hold} goes on as soon as CR-{number} may begin.")
+    client.post(f"{client.project}environments/{args.environment}/gate/", body)
+    client.voice.say(f"Job {args.hold} will be approved when CR-{number} is cleared to deploy.")
 
 
-def find_request(portal: Portal, version: str) -> int:
+def find_request(client: Portal, version: str) -> int:
     """Return the release's only open change request, or its newest if all have ended."""
-    requests = list(portal.pages(f"{portal.project}change-requests/", release=version))
+    requests = list(client.pages(f"{client.project}change-requests/", release=version))
     if not requests:
         raise Stop(WRONG_USE, f"Release {version} has no change request. Run gatehouse request.")
     unfinished = [request for request in requests if request["state"] in UNFINISHED]
@@ -93,12 +93,12 @@ def find_request(portal: Portal, version: str) -> int:
     return int((unfinished or requests)[0]["number"])
 
 
-def find_request_with(portal: Portal, environment: str, digest: str) -> int | None:
-    """Return the most advanced request that is not blocked and brings the digest to the environment."""
-    path = f"{portal.project}change-requests/"
+def find_request_with(client: Portal, environment: str, digest: str) -> int | None:
+    """Return the most advanced unblocked request that deploys the digest to the environment."""
+    path = f"{client.project}change-requests/"
     for state in UNFINISHED[:-1]:
-        for request in reversed(list(portal.pages(path, environment=environment, state=state))):
-            release = portal.get(f"releases/{request['release']['id']}/")
+        for request in reversed(list(client.pages(path, environment=environment, state=state))):
+            release = client.get(f"releases/{request['release']['id']}/")
             if any(item["digest"] == digest for item in release["items"]):
                 return int(request["number"])
     return None

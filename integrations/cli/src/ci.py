@@ -8,7 +8,7 @@ import re
 
 
 class Ci:
-    """Where a CI says what it builds; names in braces are its variables."""
+    """Templates for a CI system's build details. Names in braces are environment variables."""
 
     def __init__(
         self, name: str, marker: str, *, tag: str, commit: str, home: str, build: str, run: str
@@ -41,7 +41,7 @@ KNOWN_CIS = (
 
 
 def filled(template: str) -> str:
-    """Return the text with the values of its variables; nothing when one is missing."""
+    """Expand environment variables in the template. Return "" if any is unset."""
     names = re.findall(r"\{(\w+)\}", template)
     if not all(os.environ.get(name) for name in names):
         return ""
@@ -49,13 +49,13 @@ def filled(template: str) -> str:
 
 
 def this_ci() -> Ci:
-    """Return the CI that runs this job, or one that knows nothing."""
-    nobody = Ci("no CI that is known here", "", tag="", commit="", home="", build="", run="")
-    return next((ci for ci in KNOWN_CIS if os.environ.get(ci.marker)), nobody)
+    """Return the CI system that runs this job, or a placeholder with empty templates."""
+    unknown = Ci("not detected", "", tag="", commit="", home="", build="", run="")
+    return next((ci for ci in KNOWN_CIS if os.environ.get(ci.marker)), unknown)
 
 
-def run_id(settings: argparse.Namespace) -> str:
+def run_id(args: argparse.Namespace) -> str:
     """Return the id of this pipeline run. Outside a known CI, one shell or script is one run."""
     from socket import gethostname
 
-    return str(settings.run or filled(this_ci().run) or f"{gethostname()}-{os.getppid()}")[-120:]
+    return str(args.run or filled(this_ci().run) or f"{gethostname()}-{os.getppid()}")[-120:]

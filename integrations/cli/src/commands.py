@@ -26,204 +26,214 @@ from integrations.cli.src.transport import fetch
 from integrations.cli.src.verdicts import follow, standing
 
 
-def do_register(portal: Portal, settings: argparse.Namespace) -> int:
-    """Tell the portal what was built, by digest."""
-    made = register(portal, settings.what, settings)
-    portal.voice.result = made
-    if settings.report:
-        portal.voice.result["evidence"] = send_reports(portal, made, settings.report, settings)
+def do_register(client: Portal, args: argparse.Namespace) -> int:
+    """Register an artifact by its digest."""
+    artifact_version = register(client, args.reference, args)
+    client.voice.result = artifact_version
+    if args.report:
+        client.voice.result["evidence"] = send_reports(client, artifact_version, args.report, args)
     return YES
 
 
-def do_report(portal: Portal, settings: argparse.Namespace) -> int:
-    """Send reports about something that was registered: tests, coverage, scans, metrics."""
-    version = version_of(settings)
-    items = registered(portal, version, [settings.artifact] if settings.artifact else [])
+def do_report(client: Portal, args: argparse.Namespace) -> int:
+    """Upload reports for a registered artifact: tests, coverage, scans or metrics."""
+    version = version_of(args)
+    items = registered(client, version, [args.artifact] if args.artifact else [])
     if len(items) > 1:
         names = ", ".join(item["artifact"] for item in items)
         raise Stop(
             WRONG_USE,
-            f"What is it about? The version {version} has {names}: name one with --artifact.",
+            f"Version {version} has several artifacts: {names}. Select one with --artifact.",
         )
-    portal.voice.result["evidence"] = send_reports(portal, items[0], settings.files, settings)
+    client.voice.result["evidence"] = send_reports(client, items[0], args.files, args)
     return YES
 
 
-def do_release(portal: Portal, settings: argparse.Namespace) -> int:
-    """Seal what is registered under the version as a release."""
-    version = version_of(settings)
-    notes = read_text(settings.notes_file) if settings.notes_file else ""
-    portal.voice.result = seal(
-        portal, version, registered(portal, version, settings.artifact), notes
-    )
+def do_release(client: Portal, args: argparse.Namespace) -> int:
+    """Create a release from the artifacts registered with this version."""
+    version = version_of(args)
+    notes = read_text(args.notes_file) if args.notes_file else ""
+    client.voice.result = seal(client, version, registered(client, version, args.artifact), notes)
     return YES
 
 
-def do_request(portal: Portal, settings: argparse.Namespace) -> int:
-    """Ask for a release to be put on an environment."""
-    settings.version_there = version_of(settings)
-    return after_asking(portal, ask_for(portal, settings.version_there, settings), settings)
+def do_request(client: Portal, args: argparse.Namespace) -> int:
+    """Submit a change request to deploy a release to an environment."""
+    args.release_version = version_of(args)
+    return after_asking(client, ask_for(client, args.release_version, args), args)
 
 
-def after_asking(portal: Portal, number: int, settings: argparse.Namespace) -> int:
-    """Hand the number on, and wait in the way that was chosen."""
-    hand_on(portal, number, settings)
-    if settings.hold:
-        leave_on_hold(portal, number, settings)
-    return follow(portal, number, settings) if settings.wait else standing(portal, number, settings)
+def after_asking(client: Portal, number: int, args: argparse.Namespace) -> int:
+    """Export the change request, then wait for it or report its status."""
+    hand_on(client, number, args)
+    if args.hold:
+        leave_on_hold(client, number, args)
+    return follow(client, number, args) if args.wait else standing(client, number, args)
 
 
-def do_ship(portal: Portal, settings: argparse.Namespace) -> int:
-    """Register, report, release and request in one call."""
-    things: dict[str, list[str]] = {}
-    for flag, value in settings.things or ():
+def do_ship(client: Portal, args: argparse.Namespace) -> int:
+    """Run register, report, release and request in one command."""
+    reports_by_artifact: dict[str, list[str]] = {}
+    for flag, value in args.ordered_options or ():
         if flag == "--artifact":
-            reports = things.setdefault(value, [])
-        elif things:
+            reports = reports_by_artifact.setdefault(value, [])
+        elif reports_by_artifact:
             reports.append(value)
         else:
-            raise Stop(WRONG_USE, "--report comes after the --artifact that it is about.")
-    if not things:
-        raise Stop(WRONG_USE, "Name what to ship: --artifact IMAGE@sha256:…, once for each.")
+            raise Stop(WRONG_USE, "--report must follow the --artifact that it belongs to.")
+    if not reports_by_artifact:
+        raise Stop(
+            WRONG_USE, "No artifact specified. Use --artifact IMAGE@sha256:… for each artifact."
+        )
     items = []
-    for what, reports in things.items():
-        items.append(register(portal, what, settings))
+    for reference, reports in reports_by_artifact.items():
+        items.append(register(client, reference, args))
         if reports:
-            send_reports(portal, items[-1], reports, settings)
-    settings.version_there = version_of(settings)
-    release = seal(portal, settings.version_there, items, "")
-    return after_asking(portal, ask_for(portal, release["id"], settings), settings)
+            send_reports(client, items[-1], reports, args)
+    args.release_version = version_of(args)
+    release = seal(client, args.release_version, items, "")
+    return after_asking(client, ask_for(client, release["id"], args), args)
 
 
-def do_wait(portal: Portal, settings: argparse.Namespace) -> int:
-    """Wait for the verdict about a change request."""
-    named = settings.change_request or os.environ.get("GATEHOUSE_CHANGE_REQUEST")
-    number = number_of(named) if named else find_request(portal, version_of(settings))
-    hand_on(portal, number, settings)
-    return follow(portal, number, settings)
+def do_wait(client: Portal, args: argparse.Namespace) -> int:
+    """Wait for the verdict on a change request."""
+    reference = args.change_request or os.environ.get("GATEHOUSE_CHANGE_REQUEST")
+    number = number_of(reference) if reference else find_request(client, version_of(args))
+    hand_on(client, number, args)
+    return follow(client, number, args)
 
 
-def do_finish(portal: Portal, settings: argparse.Namespace) -> int:
-    """Report how the deployment ended that this run was cleared for."""
-    body = {"run": run_id(settings), "result": settings.result, "comment": settings.comment}
-    if settings.result == "failed" and not settings.comment:
-        body["comment"] = f"See {filled(this_ci().build) or 'the log of the pipeline'}."
-    deployment = portal.post(
-        f"{portal.project}environments/{settings.environment}/gate/result/", body
-    )
-    portal.voice.result = deployment
-    portal.voice.say(f"CR-{deployment['change_request']}: the deployment {deployment['state']}.")
+def do_finish(client: Portal, args: argparse.Namespace) -> int:
+    """Report the result of the deployment that this run was cleared for."""
+    body = {"run": run_id(args), "result": args.result, "comment": args.comment}
+    if args.result == "failed" and not args.comment:
+        body["comment"] = f"See {filled(this_ci().build) or 'the pipeline log'}."
+    deployment = client.post(f"{client.project}environments/{args.environment}/gate/result/", body)
+    client.voice.result = deployment
+    client.voice.say(f"CR-{deployment['change_request']}: the deployment {deployment['state']}.")
     return YES
 
 
-def do_check(portal: Portal, settings: argparse.Namespace) -> int:
+def do_check(client: Portal, args: argparse.Namespace) -> int:
     """Check whether a release would pass the gates, and list freezes and locks; nothing is created."""
-    body = {"release": version_of(settings), "environment": settings.environment}
+    body = {"release": version_of(args), "environment": args.environment}
     try:
-        found = portal.post(f"{portal.project}check/", body)
-    except Stop as stop:
-        if stop.status != NOT_ALLOWED or stop.problem.get("status") != 404:
+        result = client.post(f"{client.project}check/", body)
+    except Stop as error:
+        if error.status != NOT_ALLOWED or error.problem.get("status") != 404:
             raise
-        portal.get(portal.project)  # says so if it is the project that cannot be seen
-        raise Stop(NOT_TOLD, "This portal is too old for check: it has no such call.") from stop
-    portal.voice.result = found
-    portal.voice.say("It would pass." if found["would_pass"] else "It would not pass.")
-    for gate in found.get("gates", ()):
+        client.get(client.project)  # raises if the 404 was for the project
+        raise Stop(
+            NOT_TOLD,
+            "This Gatehouse server does not support the check command. Upgrade the server.",
+        ) from error
+    client.voice.result = result
+    client.voice.say("Dry run passed." if result["would_pass"] else "Dry run failed.")
+    for gate in result.get("gates", ()):
         if gate["outcome"] not in ("pass", "waived"):
-            portal.voice.item(f"{gate['name']}: {gate['detail']} {gate.get('satisfied_by', '')}")
-    for reason in found.get("may_begin", {}).get("reasons", ()):
-        portal.voice.item(f"It could not start now: {reason}")
-    for rule in found.get("rules", ()):
-        people = (
-            ", ".join(person["name"] for person in rule.get("eligible", ())) or "nobody at present"
+            client.voice.item(f"{gate['name']}: {gate['detail']} {gate.get('satisfied_by', '')}")
+    for reason in result.get("may_begin", {}).get("reasons", ()):
+        client.voice.item(f"Cannot start now: {reason}")
+    for rule in result.get("rules", ()):
+        approvers = ", ".join(approver["name"] for approver in rule.get("eligible", ())) or "none"
+        client.voice.item(
+            f"{rule.get('title') or rule['name']}: needs {rule['required']}; eligible approvers: {approvers}."
         )
-        portal.voice.item(
-            f"{rule.get('title') or rule['name']}: needs {rule['required']}; may sign: {people}."
-        )
-    return YES if found["would_pass"] is True else NO
+    return YES if result["would_pass"] is True else NO
 
 
-def do_verify(portal: Portal, settings: argparse.Namespace) -> int:
-    """Ask whether an image or a file is approved for an environment now."""
-    thing = described(settings.what, settings)
-    digest, there = thing["digest"], settings.environment
-    now = portal.get(f"{portal.project}environments/{there}/")
-    portal.voice.result = {"digest": digest, "environment": there, "approved": False}
-    known = portal.get(f"{portal.project}artifact-versions/", digest=digest)["results"]
-    if not known:
-        raise Stop(NO, f"{digest} was never registered in this project.")
-    if any(version["barred"] for version in known):
-        raise Stop(NO, f"{digest} was found to be bad: {portal.url}/bars/ says why.")
-    by = next(
-        (each["change_request"] for each in now["should_run"] if each["digest"] == digest), None
+def do_verify(client: Portal, args: argparse.Namespace) -> int:
+    """Check whether an image or file is currently approved for an environment."""
+    description = described(args.reference, args)
+    digest, environment = description["digest"], args.environment
+    current = client.get(f"{client.project}environments/{environment}/")
+    client.voice.result = {"digest": digest, "environment": environment, "approved": False}
+    versions = client.get(f"{client.project}artifact-versions/", digest=digest)["results"]
+    if not versions:
+        raise Stop(NO, f"{digest} is not registered in this project.")
+    if any(version["barred"] for version in versions):
+        raise Stop(NO, f"{digest} is quarantined. See {client.url}/bars/ for the reason.")
+    number = next(
+        (item["change_request"] for item in current["should_run"] if item["digest"] == digest), None
     )
     reasons = []
-    if by is None:
-        by = find_request_with(portal, there, digest)
-        if by is None:
-            raise Stop(NO, f"Nothing that is approved for {there} has {digest}.")
-        reasons = portal.get(f"change-requests/{by}/clearance/")["reasons"]
-    portal.voice.result.update(approved=not reasons, change_request=by)
-    portal.voice.say(
-        f"CR-{by} {'asks for it and may not begin yet' if reasons else 'approves it'} on {there}."
+    if number is None:
+        number = find_request_with(client, environment, digest)
+        if number is None:
+            raise Stop(NO, f"No approved change request for {environment} contains {digest}.")
+        reasons = client.get(f"change-requests/{number}/clearance/")["reasons"]
+    client.voice.result.update(approved=not reasons, change_request=number)
+    client.voice.say(
+        f"CR-{number} "
+        f"{'contains this digest but is not yet cleared' if reasons else 'approves this digest'} "
+        f"for {environment}."
     )
     for reason in reasons:
-        portal.voice.item(reason)
+        client.voice.item(reason)
     return PENDING if reasons else YES
 
 
-def do_status(portal: Portal, settings: argparse.Namespace) -> int:
-    """Show what runs on an environment and what is on its way there."""
-    place = f"{portal.project}environments/{settings.environment}/"
-    now = portal.get(place)
-    portal.voice.result = now
-    since = f" since {now['since']}, by CR-{now['change_request']}" if now["change_request"] else ""
-    portal.voice.say(f"{settings.environment}: {now['release'] or 'nothing yet'}{since}")
-    reasons = {entry["artifact"]: entry["reason"] for entry in now.get("verification", ())}
-    for each in now["should_run"]:
-        line = f"{each['artifact']} {each['version']} {each['digest'][:19]}…"
-        portal.voice.item(f"{line} {reasons.get(each['artifact'], '')}".rstrip())
-    for doubt in now["doubts"]:
-        portal.voice.item(doubt)
+def do_status(client: Portal, args: argparse.Namespace) -> int:
+    """Show the release and artifacts deployed to an environment."""
+    path = f"{client.project}environments/{args.environment}/"
+    current = client.get(path)
+    client.voice.result = current
+    since = (
+        f" since {current['since']}, by CR-{current['change_request']}"
+        if current["change_request"]
+        else ""
+    )
+    client.voice.say(f"{args.environment}: {current['release'] or 'nothing deployed'}{since}")
+    reasons = {entry["artifact"]: entry["reason"] for entry in current.get("verification", ())}
+    for item in current["should_run"]:
+        line = f"{item['artifact']} {item['version']} {item['digest'][:19]}…"
+        client.voice.item(f"{line} {reasons.get(item['artifact'], '')}".rstrip())
+    for warning in current["doubts"]:
+        client.voice.item(warning)
     return YES
 
 
-def do_withdraw(portal: Portal, settings: argparse.Namespace) -> int:
-    """Take back a change request that has not begun."""
-    number = number_of(settings.change_request)
-    body = {"comment": settings.comment} if settings.comment else {}
-    portal.voice.result = portal.post(f"change-requests/{number}/withdraw/", body)
-    portal.voice.say(f"CR-{number} is withdrawn.")
+def do_withdraw(client: Portal, args: argparse.Namespace) -> int:
+    """Withdraw a change request that has not started deploying."""
+    number = number_of(args.change_request)
+    body = {"comment": args.comment} if args.comment else {}
+    client.voice.result = client.post(f"change-requests/{number}/withdraw/", body)
+    client.voice.say(f"CR-{number} was withdrawn.")
     return YES
 
 
-def do_doctor(portal: Portal, settings: argparse.Namespace) -> int:
-    """Say what works from here: address, clock, CI, history, token, project."""
-    say, checkout = portal.voice.say, Checkout()
-    say(f"Portal: {portal.url}")
-    answer = fetch("GET", f"{portal.url}/livez", ca_file=portal.ca_file)
-    if answer.status != 200:
-        raise Stop(NOT_TOLD, f"{portal.url} answered {answer.status}, not as Gatehouse does.")
-    if skew := clock_skew(answer.headers.get("date")):
-        say(f"Clock: {skew:.0f} seconds away from the portal's; identity tokens may be refused.")
+def do_doctor(client: Portal, args: argparse.Namespace) -> int:
+    """Check the connection, clock, CI system, Git history, token and project."""
+    info, checkout = client.voice.say, Checkout()
+    info(f"Server: {client.url}")
+    response = fetch("GET", f"{client.url}/livez", ca_file=client.ca_file)
+    if response.status != 200:
+        raise Stop(
+            NOT_TOLD,
+            f"{client.url} returned HTTP {response.status}. Check that it is a Gatehouse server.",
+        )
+    if skew := clock_skew(response.headers.get("date")):
+        info(
+            f"Clock: differs from the server by {skew:.0f} seconds. Identity tokens may be rejected."
+        )
     ci = this_ci()
-    say(f"CI: {ci.name}")
-    say(f"Commit: {checkout.commit or checkout.why_not}")
+    info(f"CI: {ci.name}")
+    info(f"Commit: {checkout.commit or checkout.why_not}")
     if checkout.commit and checkout.git("rev-parse", "--is-shallow-repository") == "true":
-        say("History: a shallow clone. It may hide authors; fetch all of it.")
-    me = portal.get("me/")
+        info("History: shallow clone. Fetch the full history so that all authors are found.")
+    me = client.get("me/")
     token = me.get("token") or {}
-    portal.voice.result = {"me": me, "ci": ci.name}
-    say(
+    client.voice.result = {"me": me, "ci": ci.name}
+    info(
         f"Account: {me['username']}, {', '.join(token.get('scopes', ()))}, until {token.get('expires_at')}"
     )
-    environments = [each["name"] for each in portal.pages(f"{portal.project}environments/")]
-    say(f"Project: {settings.project}, with {', '.join(environments) or 'no environments'}")
+    environments = [item["name"] for item in client.pages(f"{client.project}environments/")]
+    info(f"Project: {args.project}, with {', '.join(environments) or 'no environments'}")
     return YES
 
 
 def clock_skew(date: str | None) -> float:
-    """Return how many seconds the clocks differ, if it is worth telling."""
+    """Return the clock difference in seconds, or 0 if it is negligible."""
     from email.utils import parsedate_to_datetime
 
     if not date:

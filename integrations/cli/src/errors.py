@@ -12,12 +12,10 @@ YES, NO, WRONG_USE, NOT_TOLD, NOT_ALLOWED, PENDING = 0, 1, 2, 3, 4, 8
 
 
 class Stop(Exception):
-    """Ends the command with an exit status and the sentence that explains it."""
+    """Ends the command with an exit code and an error message."""
 
-    def __init__(
-        self, status: int, sentence: str, problem: Mapping[str, Any] | None = None
-    ) -> None:
-        super().__init__(sentence)
+    def __init__(self, status: int, message: str, problem: Mapping[str, Any] | None = None) -> None:
+        super().__init__(message)
         self.status = status
-        self.sentence = sentence
+        self.sentence = message
         self.problem = dict(problem or {})

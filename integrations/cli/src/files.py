@@ -20,29 +20,29 @@ def read_text(path: str) -> str:
         with open(path, encoding="utf-8") as file:
             return file.read()
     except (OSError, ValueError) as error:
-        raise Stop(WRONG_USE, f"{path} cannot be read: {error}.") from error
+        raise Stop(WRONG_USE, f"Cannot read {path}: {error}.") from error
 
 
-def read_bytes(path: str, most: int = -1) -> bytes:
+def read_bytes(path: str, max_bytes: int = -1) -> bytes:
     """Return a file's bytes."""
     try:
         with open(path, "rb") as file:
-            return file.read(most)
+            return file.read(max_bytes)
     except OSError as error:
-        raise Stop(WRONG_USE, f"{path} cannot be read: {error}.") from error
+        raise Stop(WRONG_USE, f"Cannot read {path}: {error}.") from error
 
 
 def files_named(patterns: Sequence[str]) -> list[str]:
-    """Return the files; a pattern that the shell left alone is spelled out here."""
+    """Return the files that match the patterns, expanding globs that the shell did not."""
     from glob import glob
 
-    found: list[str] = []
+    paths: list[str] = []
     for pattern in patterns:
-        named = [pattern] if os.path.isfile(pattern) else sorted(glob(pattern, recursive=True))
-        named = [path for path in named if os.path.isfile(path)]
-        if not named:
+        matches = [pattern] if os.path.isfile(pattern) else sorted(glob(pattern, recursive=True))
+        matches = [path for path in matches if os.path.isfile(path)]
+        if not matches:
             raise Stop(
-                WRONG_USE, f"There is no file {pattern}. A report that is not there proves nothing."
+                WRONG_USE, f"No file matches {pattern}. Check that the report was generated."
             )
-        found += [path for path in named if path not in found]
-    return found
+        paths += [path for path in matches if path not in paths]
+    return paths

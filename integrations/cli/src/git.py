@@ -18,41 +18,43 @@ if TYPE_CHECKING:
 
 FROM_THE_BEGINNING = "0" * 40
 MOST_COMMITS = 200
-"""People read them; more would be skipped."""
+"""The commit list is for reviewers, who would not read a longer one."""
 
 
 class Checkout:
-    """The Git repository that this is run in, if it is in one."""
+    """The Git repository in the working directory, if there is one."""
 
     def __init__(self) -> None:
-        found = run("git", "rev-parse", "--verify", "HEAD")
+        process = run("git", "rev-parse", "--verify", "HEAD")
         self.why_not = ""
-        if found is None:
-            self.why_not = "there is no git on this machine"
-        elif found.returncode and self.git("rev-parse", "--git-dir"):
-            self.why_not = "this repository has no commit yet"
-        elif found.returncode:
-            self.why_not = found.stderr.strip() or "this is no Git repository"
-        self.commit = "" if self.why_not else str(found.stdout).strip()
+        if process is None:
+            self.why_not = "git is not installed"
+        elif process.returncode and self.git("rev-parse", "--git-dir"):
+            self.why_not = "the repository has no commits"
+        elif process.returncode:
+            self.why_not = process.stderr.strip() or "not a Git repository"
+        self.commit = "" if self.why_not else str(process.stdout).strip()
 
-    def git(self, *words: str) -> str | None:
-        """Return what git prints; None when it refuses."""
-        done = run("git", *words)
-        return str(done.stdout).strip() if done is not None and not done.returncode else None
+    def git(self, *arguments: str) -> str | None:
+        """Run git and return its output, or None if it fails."""
+        process = run("git", *arguments)
+        return (
+            str(process.stdout).strip() if process is not None and not process.returncode else None
+        )
 
     def home(self) -> str:
-        """Return where the repository lies; never with the password that a CI put there."""
+        """Return the repository URL without embedded credentials."""
         url = filled(this_ci().home) or self.git("remote", "get-url", "origin") or ""
         return re.sub(r"^(\w+://)[^/@]*@", r"\1", url)[:500]
 
-    def since(self, named: str, registered: Iterable[str]) -> str:
-        """Return the commit of the last release: the one that is named, else the last one registered."""
-        if named:
-            commit = self.git("rev-parse", "--verify", "--quiet", f"{named}^{{commit}}")
+    def since(self, ref: str, registered: Iterable[str]) -> str:
+        """Return the previous release's commit: the given ref, or the last registered ancestor."""
+        if ref:
+            commit = self.git("rev-parse", "--verify", "--quiet", f"{ref}^{{commit}}")
             if commit is None:
                 raise Stop(
                     WRONG_USE,
-                    f"This clone has no commit {named!r}. Fetch the tags and the whole history.",
+                    f"Commit {ref!r} is not in this clone. Fetch the tags and the full history.",
                 )
             return commit
         for commit in registered:
@@ -67,8 +69,10 @@ class Checkout:
         from calendar import timegm
 
         created = timegm(time.strptime(project_created_at[:19], "%Y-%m-%dT%H:%M:%S"))
-        form = "--format=%H %at %ct"
-        log = self.git("log", "--no-show-signature", "--first-parent", form, self.commit, "--")
+        log_format = "--format=%H %at %ct"
+        log = self.git(
+            "log", "--no-show-signature", "--first-parent", log_format, self.commit, "--"
+        )
         start = ""
         # Oldest first, so that a backdated commit cannot move the start past newer ones.
         for commit, *times in map(str.split, reversed((log or "").splitlines()[1:])):
@@ -78,43 +82,52 @@ class Checkout:
         return start
 
     def authors(self, since: str) -> tuple[list[dict[str, str]], bool]:
-        """Return everybody whom a commit after that one names, and whether the clone hides some."""
+        """Return the authors of all commits after ``since``, and whether the clone is too shallow."""
         # Lower-case placeholders ignore .mailmap, which may add an identity but must not hide one.
-        form = (
+        log_format = (
             "%x00%H%n%an <%ae>%n%cn <%ce>%n%aN <%aE>%n%cN <%cE>%n"
             "%(trailers:key=Co-authored-by,valueonly)"
         )
-        span = self.commit if since == FROM_THE_BEGINNING else f"{since}..{self.commit}"
+        revision_range = self.commit if since == FROM_THE_BEGINNING else f"{since}..{self.commit}"
         log = self.git(
-            "--no-replace-objects", "log", "--no-show-signature", f"--format={form}", span, "--"
+            "--no-replace-objects",
+            "log",
+            "--no-show-signature",
+            f"--format={log_format}",
+            revision_range,
+            "--",
         )
         if log is None:
-            raise Stop(WRONG_USE, f"git could not tell who wrote {span}.")
-        people: dict[str, dict[str, str]] = {}
+            raise Stop(
+                WRONG_USE, f"git log failed for {revision_range}, so the authors are unknown."
+            )
+        authors: dict[str, dict[str, str]] = {}
         commits = set()
-        for each in log.split("\0")[1:]:
-            commit, *lines = each.splitlines()
+        for entry in log.split("\0")[1:]:
+            commit, *lines = entry.splitlines()
             commits.add(commit)
             for line in lines:
-                found = re.fullmatch(r"\s*(.*?)\s*<([^<>]*)>\s*", line)
-                if found and any(found.groups()):
-                    name, email = found.groups()
-                    people.setdefault(f"{name} {email}", {"name": name[:254], "email": email[:254]})
-        return list(people.values()), bool(commits & self._cut_off())
+                match = re.fullmatch(r"\s*(.*?)\s*<([^<>]*)>\s*", line)
+                if match and any(match.groups()):
+                    name, email = match.groups()
+                    authors.setdefault(
+                        f"{name} {email}", {"name": name[:254], "email": email[:254]}
+                    )
+        return list(authors.values()), bool(commits & self._cut_off())
 
     def commits(self, since: str) -> list[dict[str, str]]:
-        """Return the newest commits after that one, each with the first line of its message."""
-        span = self.commit if since == FROM_THE_BEGINNING else f"{since}..{self.commit}"
+        """Return the newest commits after ``since``, each with its subject line."""
+        revision_range = self.commit if since == FROM_THE_BEGINNING else f"{since}..{self.commit}"
         log = self.git(
             "log",
             "--no-show-signature",
             f"--max-count={MOST_COMMITS}",
             "--format=%H %s",
-            span,
+            revision_range,
             "--",
         )
-        listed = (line.partition(" ") for line in (log or "").splitlines())
-        return [{"id": commit, "title": title[:300]} for commit, _, title in listed if commit]
+        entries = (line.partition(" ") for line in (log or "").splitlines())
+        return [{"id": commit, "title": title[:300]} for commit, _, title in entries if commit]
 
     def _cut_off(self) -> set[str]:
         """Return the commits whose parents a shallow clone left out."""

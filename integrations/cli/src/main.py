@@ -1,18 +1,18 @@
-"""Take a build to an environment, from a pipeline: the command line client of Gatehouse.
+"""The Gatehouse CLI: register builds and request deployments from a CI pipeline.
 
-    gatehouse register IMAGE@sha256:… --report 'reports/*.xml'   tell what was built, and how it was tested
-    gatehouse release                                            seal what was registered as one release
-    gatehouse request production --wait                          ask for the environment, wait for the verdict
+    gatehouse register IMAGE@sha256:… --report 'reports/*.xml'   register an artifact and its reports
+    gatehouse release                                            create a release from the artifacts
+    gatehouse request production --wait                          submit a change request and wait
 
-    gatehouse ship production --artifact IMAGE@sha256:… --report report.xml --wait       all of it in one call
+    gatehouse ship production --artifact IMAGE@sha256:… --report report.xml --wait       all three steps
 
-Set GATEHOUSE_URL and GATEHOUSE_PROJECT. The token is GATEHOUSE_TOKEN, or none at all where the CI gives its
-jobs an identity that the portal trusts. Version, commit, authors and the build's address come from Git and
-the CI's own variables. Everything may be run twice.
+Set GATEHOUSE_URL and GATEHOUSE_PROJECT. Authenticate with GATEHOUSE_TOKEN, or with the CI
+system's OIDC token if Gatehouse trusts it. The version, commit, authors and build URL are read
+from Git and the CI environment. All commands are safe to repeat.
 
-Exit status: 0 yes · 1 no · 2 wrong use · 3 could not tell · 4 not allowed · 8 still pending.
+Exit status: 0 success · 1 failure · 2 usage error · 3 unknown · 4 not permitted · 8 pending.
 
-Needs Python 3.9 or newer and nothing else. One file on purpose: the portal serves it at /cli/gatehouse.
+Requires only Python 3.9 or newer. Gatehouse serves this file at /cli/gatehouse.
 """
 
 from __future__ import annotations
@@ -59,24 +59,26 @@ if TYPE_CHECKING:
 VERSION = "0.3.0"
 
 
-def parsed(words: Sequence[str] | None) -> argparse.Namespace:
-    """Return what the command line says; what it leaves out is empty."""
+def parsed(argv: Sequence[str] | None) -> argparse.Namespace:
+    """Parse the command line. Omitted options become empty strings."""
     parser = argparse.ArgumentParser(
         prog="gatehouse", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--version", action="version", version=f"gatehouse {VERSION}")
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
-    every = for_every_command()
-    for name, (action, add_words) in COMMANDS.items():
-        description = action.__doc__
-        one = commands.add_parser(name, parents=[every], help=description, description=description)
-        if add_words:
-            add_words(one)
-    settings = parser.parse_args(words)
-    for name, value in vars(settings).items():
+    common = for_every_command()
+    for name, (handler, add_arguments) in COMMANDS.items():
+        description = handler.__doc__
+        subparser = commands.add_parser(
+            name, parents=[common], help=description, description=description
+        )
+        if add_arguments:
+            add_arguments(subparser)
+    args = parser.parse_args(argv)
+    for name, value in vars(args).items():
         if value is None:
-            setattr(settings, name, "")
-    return settings
+            setattr(args, name, "")
+    return args
 
 
 COMMANDS: dict[str, tuple[Callable[[Portal, argparse.Namespace], int], Any]] = {
@@ -93,26 +95,26 @@ COMMANDS: dict[str, tuple[Callable[[Portal, argparse.Namespace], int], Any]] = {
     "withdraw": (do_withdraw, of_withdraw),
     "doctor": (do_doctor, None),
 }
-"""What each command does, and the words it takes."""
+"""The handler of each command, and the function that adds its arguments."""
 
 
-def main(words: Sequence[str] | None = None) -> int:
-    """Do what the command line says and return the exit status."""
-    settings = parsed(words)
-    voice = Voice(as_json=settings.output == "json", quiet=settings.quiet)
+def main(argv: Sequence[str] | None = None) -> int:
+    """Run the command and return its exit code."""
+    args = parsed(argv)
+    console = Voice(as_json=args.output == "json", quiet=args.quiet)
     try:
-        return voice.end(COMMANDS[settings.command][0](Portal(settings, voice), settings))
-    except Stop as stop:
-        voice.warn(stop.sentence)
-        voice.result = {**voice.result, "detail": stop.sentence, **stop.problem}
-        return voice.end(stop.status)
+        return console.end(COMMANDS[args.command][0](Portal(args, console), args))
+    except Stop as failure:
+        console.warn(failure.sentence)
+        console.result = {**console.result, "detail": failure.sentence, **failure.problem}
+        return console.end(failure.status)
     except KeyboardInterrupt:
-        voice.warn("Stopped.")
-        return voice.end(NOT_TOLD)
+        console.warn("Interrupted.")
+        return console.end(NOT_TOLD)
     except (OSError, LookupError, TypeError, ValueError) as error:
-        # An answer of another shape, a full disk: whatever it is, it is no yes.
-        voice.warn(f"Could not tell: {type(error).__name__}: {error}")
-        return voice.end(NOT_TOLD)
+        # An unexpected response or a full disk must never be reported as success.
+        console.warn(f"Unexpected error: {type(error).__name__}: {error}")
+        return console.end(NOT_TOLD)
 
 
 if __name__ == "__main__":

@@ -9,18 +9,18 @@ from typing import Any
 
 
 def plain(text: object) -> str:
-    """Return a text in one line that no CI takes for a command to itself.
+    """Return the text as one line that no CI system interprets as a command.
 
-    GitHub and Azure obey lines of a job's log such as ``::add-path::…`` and ``##vso[…]``; reasons and
-    comments are written by people.
+    GitHub and Azure execute log lines such as ``::add-path::…`` and ``##vso[…]``, and reasons and
+    comments are user input.
     """
-    line = " ".join("".join(c if c.isprintable() else " " for c in str(text)).split())
+    line = " ".join("".join(char if char.isprintable() else " " for char in str(text)).split())
     line = re.sub(r"##(?=\[|vso\[)", "# #", line)
     return f": {line[1:]}" if line.startswith("::") else line
 
 
 class Voice:
-    """What the command says: lines for people, or one JSON object on standard output."""
+    """Writes progress messages, and in JSON mode one result object to standard output."""
 
     def __init__(self, *, as_json: bool, quiet: bool) -> None:
         self.as_json = as_json
@@ -28,21 +28,21 @@ class Voice:
         self.result: dict[str, Any] = {}
 
     def say(self, text: object) -> None:
-        """Tell how it goes."""
+        """Print a progress message."""
         if not self.quiet:
             print(plain(text), file=sys.stderr if self.as_json else sys.stdout, flush=True)
 
     def item(self, text: object) -> None:
-        """Tell one of several things."""
+        """Print a list item."""
         if not self.quiet:
             print(f"  - {plain(text)}", file=sys.stderr if self.as_json else sys.stdout, flush=True)
 
     def warn(self, text: object) -> None:
-        """Tell what is no reason to stop, also when quiet."""
+        """Print a warning to standard error, even in quiet mode."""
         print(f"gatehouse: {plain(text)}", file=sys.stderr, flush=True)
 
     def end(self, status: int) -> int:
-        """Write the result, where one was asked for."""
+        """Print the JSON result if requested, and return the exit code."""
         if self.as_json:
             print(
                 json.dumps({**self.result, "exit_status": status}, ensure_ascii=False), flush=True

@@ -6,7 +6,7 @@ from typing import Any
 
 
 def run(*command: str) -> Any:
-    """Run a program and return how it went, None when there is none of that name."""
+    """Run a program and return the completed process, or None if it cannot be started."""
     import subprocess
 
     try:

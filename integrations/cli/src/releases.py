@@ -11,29 +11,30 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
 
-def registered(portal: Portal, version: str, names: Sequence[str]) -> list[dict[str, Any]]:
-    """Return what is registered under the version: all of it, or what is named."""
-    there = {
-        each["artifact"]: each
-        for each in portal.pages(f"{portal.project}artifact-versions/", version=version)
+def registered(client: Portal, version: str, names: Sequence[str]) -> list[dict[str, Any]]:
+    """Return the artifact versions registered as ``version``, optionally limited to ``names``."""
+    by_name = {
+        item["artifact"]: item
+        for item in client.pages(f"{client.project}artifact-versions/", version=version)
     }
-    missing = [name for name in names if name not in there]
-    if missing or not there:
-        what = ", ".join(missing) or "Nothing"
+    missing = [name for name in names if name not in by_name]
+    if missing or not by_name:
+        missing_names = ", ".join(missing) or "any artifact"
         raise Stop(
-            WRONG_USE, f"{what} is not registered as {version}: run gatehouse register first."
+            WRONG_USE,
+            f"Version {version} is not registered for {missing_names}. Run gatehouse register first.",
         )
-    return [there[name] for name in names or sorted(there)]
+    return [by_name[name] for name in names or sorted(by_name)]
 
 
 def seal(
-    portal: Portal, version: str, items: Iterable[Mapping[str, Any]], notes: str
+    client: Portal, version: str, items: Iterable[Mapping[str, Any]], notes: str
 ) -> dict[str, Any]:
-    """Seal a release and return it; the same again is the same."""
+    """Create a release and return it. Idempotent."""
     ids = [item["id"] for item in items]
     body = {"version": version, "artifact_versions": ids, **({"notes": notes} if notes else {})}
-    release = portal.post(f"{portal.project}releases/", body)
-    portal.voice.say(
+    release = client.post(f"{client.project}releases/", body)
+    client.voice.say(
         f"Release {version}: {', '.join(item['artifact'] for item in release['items'])}."
     )
     return dict(release)

@@ -18,52 +18,55 @@ if TYPE_CHECKING:
 
 _TEST_SUITES = re.compile(rb"<testsuites?[\s>/]")
 _BAD_REPORT = 400
-"""The portal's answer to a file that it cannot read as a report."""
+"""The HTTP status for a file that the server cannot parse as a report."""
 
 
 def send_reports(
-    portal: Portal,
+    client: Portal,
     version: Mapping[str, Any],
     patterns: Sequence[str],
-    settings: argparse.Namespace,
+    args: argparse.Namespace,
 ) -> list[dict[str, Any]]:
-    """Send reports about a version. Files of one test run are one report; what is there already stays.
+    """Upload reports for an artifact version, skipping those that already exist.
 
-    One that is refused keeps no other out, and ends the command when all were sent.
+    Files from one test run form one report. If a report is rejected, the rest are still uploaded
+    before the command fails.
     """
     from hashlib import sha256
 
-    place = f"artifact-versions/{version['id']}/evidence/"
-    there = portal.get(place, counts="true")["results"]
-    sent, refused = [], []
+    endpoint = f"artifact-versions/{version['id']}/evidence/"
+    existing = client.get(endpoint, counts="true")["results"]
+    uploaded, errors = [], []
     files = files_named(patterns)
-    # The portal never replaces a report whose files belong to the same call.
+    # The server never replaces a report whose files belong to the same call.
     sent_with = " ".join(sha256(read_bytes(path)).hexdigest() for path in files)
     for paths in together(files):
         contents = [read_bytes(path) for path in paths]
-        found = same_report(there, contents, settings)
-        if found is None:
+        report = same_report(existing, contents, args)
+        if report is None:
             try:
-                found = upload(portal, place, list(zip(paths, contents)), sent_with, settings)
-            except Stop as stop:
-                if stop.problem.get("status") != _BAD_REPORT:
+                report = upload(client, endpoint, list(zip(paths, contents)), sent_with, args)
+            except Stop as error:
+                if error.problem.get("status") != _BAD_REPORT:
                     raise
-                refused.append(f"{', '.join(paths[:3])}: {stop.sentence}")
-                if "kind" in stop.problem.get("errors", {}):
-                    refused.append("Send it by itself, with --report-kind.")
+                errors.append(f"{', '.join(paths[:3])}: {error.sentence}")
+                if "kind" in error.problem.get("errors", {}):
+                    errors.append("Upload it separately with --report-kind.")
                 continue
-        sent.append(found)
-        name = f" {found['name']}" if found["name"] else ""
-        portal.voice.say(f"{version['artifact']}: {found['kind']}{name}: {found['summary']}")
-        for old in found.get("replaces", ()):
-            portal.voice.item(f"Replaces report {old['id']} ({old['file_name']}): {old['summary']}")
-    if refused:
-        raise Stop(WRONG_USE, " ".join(refused))
-    return sent
+        uploaded.append(report)
+        name = f" {report['name']}" if report["name"] else ""
+        client.voice.say(f"{version['artifact']}: {report['kind']}{name}: {report['summary']}")
+        for replaced in report.get("replaces", ()):
+            client.voice.item(
+                f"Replaces report {replaced['id']} ({replaced['file_name']}): {replaced['summary']}"
+            )
+    if errors:
+        raise Stop(WRONG_USE, " ".join(errors))
+    return uploaded
 
 
 def together(paths: Iterable[str]) -> Iterator[list[str]]:
-    """Yield what is one report: all JUnit files together, since build tools write one for each class."""
+    """Yield the files of each report. JUnit files are grouped, as tools write one per class."""
     suites = []
     for path in paths:
         if path.lower().endswith(".xml") and _TEST_SUITES.search(read_bytes(path, 4096)):
@@ -75,29 +78,29 @@ def together(paths: Iterable[str]) -> Iterator[list[str]]:
 
 
 def same_report(
-    there: Iterable[dict[str, Any]], contents: Sequence[bytes], settings: argparse.Namespace
+    existing: Iterable[dict[str, Any]], contents: Sequence[bytes], args: argparse.Namespace
 ) -> dict[str, Any] | None:
-    """Return the report that these very bytes are already; sent again they would undo signatures."""
+    """Return the existing report with identical content. A re-upload would invalidate approvals."""
     from hashlib import sha256
 
-    wanted = sorted(sha256(content).hexdigest() for content in contents)
-    for each in there:
-        hashes = sorted(file["sha256"] for file in each["files"]) or [each["sha256"]]
-        if hashes == wanted and settings.report_name in ("", each["name"]):
-            return each
+    digests = sorted(sha256(content).hexdigest() for content in contents)
+    for report in existing:
+        hashes = sorted(file["sha256"] for file in report["files"]) or [report["sha256"]]
+        if hashes == digests and args.report_name in ("", report["name"]):
+            return report
     return None
 
 
 def upload(
-    portal: Portal,
-    place: str,
+    client: Portal,
+    endpoint: str,
     files: Sequence[tuple[str, bytes]],
     sent_with: str,
-    settings: argparse.Namespace,
+    args: argparse.Namespace,
 ) -> dict[str, Any]:
-    """Send files as one report."""
+    """Upload the files as one report."""
     boundary = os.urandom(16).hex()
-    parts = [("name", settings.report_name), ("kind", settings.report_kind)]
+    parts = [("name", args.report_name), ("kind", args.report_kind)]
     parts += [("sent_with", sent_with), ("path", plain(files[0][0])[-500:])]
     body = b"".join(
         f'--{boundary}\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n'.encode()
@@ -110,4 +113,4 @@ def upload(
         body += head.encode() + content + b"\r\n"
     body += f"--{boundary}--\r\n".encode()
     kind = f"multipart/form-data; boundary={boundary}"
-    return dict(portal.ask("POST", place, body=body, content_type=kind).document())
+    return dict(client.ask("POST", endpoint, body=body, content_type=kind).document())

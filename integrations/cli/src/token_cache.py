@@ -10,54 +10,56 @@ from integrations.cli.src.errors import Stop
 from integrations.cli.src.files import read_text
 
 
-def place_for(what: str) -> str:
-    """Return where something waits for the job's next command; only this account may read there."""
+def place_for(key: str) -> str:
+    """Return the cache file for a key, in a directory that only the current user can read."""
     from hashlib import sha256
     from tempfile import gettempdir
 
     account = os.getuid() if hasattr(os, "getuid") else "me"
     folder = os.path.join(os.environ.get("RUNNER_TEMP") or gettempdir(), f"gatehouse-{account}")
-    return os.path.join(folder, sha256(what.encode()).hexdigest())
+    return os.path.join(folder, sha256(key.encode()).hexdigest())
 
 
 def is_private(folder: str) -> bool:
-    """Return whether the folder is there, and nobody else can have put it there or look into it."""
+    """Create the directory if needed, and return whether only the current user can access it."""
     os.makedirs(folder, mode=0o700, exist_ok=True)
-    found = os.lstat(folder)
+    stat = os.lstat(folder)
     return not hasattr(os, "getuid") or (
-        found.st_uid == os.getuid() and found.st_mode & 0o170077 == 0o040000
+        stat.st_uid == os.getuid() and stat.st_mode & 0o170077 == 0o040000
     )
 
 
-def read_kept(place: str) -> dict[str, Any]:
-    """Return the token that an earlier command of this job got."""
+def read_kept(path: str) -> dict[str, Any]:
+    """Return the token that an earlier command of this job cached."""
     try:
-        kept = json.loads(read_text(place)) if is_private(os.path.dirname(place)) else {}
+        cached = json.loads(read_text(path)) if is_private(os.path.dirname(path)) else {}
     except (OSError, ValueError, Stop):
         return {}
-    return kept if isinstance(kept, dict) else {}
+    return cached if isinstance(cached, dict) else {}
 
 
-def keep(place: str, text: str, *, first: bool = False) -> str:
-    """Keep a text for the job's next command, and return what is there then.
+def keep(path: str, text: str, *, first: bool = False) -> str:
+    """Cache the text for the job's later commands, and return the cached value.
 
     Args:
-        first: what another command wrote before goes on standing.
+        first: keep the value that another command has already written.
     """
-    new = f"{place}.{os.getpid()}"
+    temp_path = f"{path}.{os.getpid()}"
     try:
-        if not is_private(os.path.dirname(place)):
+        if not is_private(os.path.dirname(path)):
             return text
-        with os.fdopen(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w") as file:
+        with os.fdopen(
+            os.open(temp_path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w"
+        ) as file:
             file.write(text)
         if not first:
-            os.replace(new, place)
+            os.replace(temp_path, path)
             return text
         try:
-            os.link(new, place)
+            os.link(temp_path, path)
         except FileExistsError:
-            text = read_text(place)
-        os.unlink(new)
-    except OSError:  # without it, some jobs can sign in only once
+            text = read_text(path)
+        os.unlink(temp_path)
+    except OSError:  # best effort; without the cache, some jobs can sign in only once
         pass
     return text

@@ -17,95 +17,95 @@ if TYPE_CHECKING:
 
 
 HOLD = 25
-"""Seconds that the portal holds a call for the verdict."""
+"""How long the server keeps a verdict request open."""
 MAX_GATE_PAUSE = 10.0
 """Seconds between two calls to the gate, at most."""
 
 
-def follow(portal: Portal, number: int, settings: argparse.Namespace) -> int:
-    """Wait for the verdict and return the exit status; a reason is printed when it is a new one."""
-    if settings.wait_for == "clearance":
-        return wait_for_clearance(portal, number, settings)
-    until = time.monotonic() + settings.timeout
-    said: set[str] = set()
-    known, verdict = "", {}
+def follow(client: Portal, number: int, args: argparse.Namespace) -> int:
+    """Wait for the verdict and return the exit code. Each reason is printed once."""
+    if args.wait_for == "clearance":
+        return wait_for_clearance(client, number, args)
+    deadline = time.monotonic() + args.timeout
+    printed: set[str] = set()
+    etag, verdict = "", {}
     while True:
-        left = until - time.monotonic()
+        remaining = deadline - time.monotonic()
         try:
-            hold = f"{max(min(HOLD, left), 0):.0f}"
-            answer = portal.ask(
-                "GET", with_query(f"change-requests/{number}/verdict/", {"wait": hold}), known=known
+            wait = f"{max(min(HOLD, remaining), 0):.0f}"
+            response = client.ask(
+                "GET", with_query(f"change-requests/{number}/verdict/", {"wait": wait}), known=etag
             )
-        except Stop as stop:
-            if stop.status != NOT_TOLD or left <= 0:
+        except Stop as error:
+            if error.status != NOT_TOLD or remaining <= 0:
                 raise
-            portal.voice.warn(f"{stop.sentence} Asking again.")
+            client.voice.warn(f"{error.sentence} Retrying.")
             continue
-        if answer.status != 304:
-            verdict, known = answer.document(), answer.headers.get("etag", "")
-            said = tell(portal.voice, verdict, said)
-        portal.voice.result.update(verdict)
-        status = meaning_of(verdict, settings)
-        if status != PENDING or time.monotonic() >= until:
+        if response.status != 304:
+            verdict, etag = response.document(), response.headers.get("etag", "")
+            printed = tell(client.voice, verdict, printed)
+        client.voice.result.update(verdict)
+        status = meaning_of(verdict, args)
+        if status != PENDING or time.monotonic() >= deadline:
             return status
-        time.sleep(seconds_in(answer.headers.get("retry-after")))
+        time.sleep(seconds_in(response.headers.get("retry-after")))
 
 
-def wait_for_clearance(portal: Portal, number: int, settings: argparse.Namespace) -> int:
-    """Ask the environment's gate until it clears this run, which uses up the approval."""
-    until = time.monotonic() + settings.timeout
-    request = portal.get(f"change-requests/{number}/")
+def wait_for_clearance(client: Portal, number: int, args: argparse.Namespace) -> int:
+    """Poll the environment's gate until it clears this run, which uses up the approval."""
+    deadline = time.monotonic() + args.timeout
+    request = client.get(f"change-requests/{number}/")
     gate = f"projects/{request['project']}/environments/{request['environment']}/gate/"
-    body = {"run": run_id(settings), "change_request": f"CR-{number}", **checked_out_commit()}
-    summary, pause = "", 1.0
+    body = {"run": run_id(args), "change_request": f"CR-{number}", **checked_out_commit()}
+    summary, delay = "", 1.0
     while True:
         try:
-            answer = portal.post(gate, body)
-            verdict = portal.get(f"change-requests/{number}/verdict/")
-        except Stop as stop:
-            if stop.status != NOT_TOLD or time.monotonic() >= until:
+            response = client.post(gate, body)
+            verdict = client.get(f"change-requests/{number}/verdict/")
+        except Stop as error:
+            if error.status != NOT_TOLD or time.monotonic() >= deadline:
                 raise
-            portal.voice.warn(f"{stop.sentence} Asking again.")
+            client.voice.warn(f"{error.sentence} Retrying.")
             continue
-        portal.voice.result.update(verdict, clearance=answer["decision"], run=body["run"])
-        if answer["summary"] != summary:
-            summary = answer["summary"]
-            portal.voice.say(summary)
-        if answer["decision"] != "pending":
-            return YES if answer["decision"] == "approved" else NO
-        if meaning_of(verdict, settings) == NO:
+        client.voice.result.update(verdict, clearance=response["decision"], run=body["run"])
+        if response["summary"] != summary:
+            summary = response["summary"]
+            client.voice.say(summary)
+        if response["decision"] != "pending":
+            return YES if response["decision"] == "approved" else NO
+        if meaning_of(verdict, args) == NO:
             return NO
-        if (left := until - time.monotonic()) <= 0:
+        if (remaining := deadline - time.monotonic()) <= 0:
             return PENDING
-        time.sleep(min(pause, left))
-        pause = min(2 * pause, MAX_GATE_PAUSE)
+        time.sleep(min(delay, remaining))
+        delay = min(2 * delay, MAX_GATE_PAUSE)
 
 
-def tell(voice: Voice, verdict: Mapping[str, Any], said: set[str]) -> set[str]:
-    """Print what is new in a verdict, and return all that it says."""
+def tell(console: Voice, verdict: Mapping[str, Any], printed: set[str]) -> set[str]:
+    """Print the parts of a verdict that are new, and return all of its lines."""
     lines = {str(verdict["state"]), *verdict["reasons"]}
-    if verdict["state"] not in said:
+    if verdict["state"] not in printed:
         decision, state = str(verdict["decision"]), str(verdict["state"]).replace("_", " ")
-        voice.say(decision if decision == state else f"{decision} ({state})")
+        console.say(decision if decision == state else f"{decision} ({state})")
     for reason in verdict["reasons"]:
-        if reason not in said:
-            voice.item(reason)
+        if reason not in printed:
+            console.item(reason)
     return lines
 
 
-def meaning_of(verdict: Mapping[str, Any], settings: argparse.Namespace) -> int:
+def meaning_of(verdict: Mapping[str, Any], args: argparse.Namespace) -> int:
     """Return the exit status of a verdict."""
     decision = verdict["decision"]
-    if decision == "deployed" or (decision == "approved" and settings.wait_for == "approved"):
+    if decision == "deployed" or (decision == "approved" and args.wait_for == "approved"):
         return YES
     if verdict["done"]:
         return NO
-    return NO if decision == "blocked" and not settings.through_blocks else PENDING
+    return NO if decision == "blocked" and not args.through_blocks else PENDING
 
 
-def standing(portal: Portal, number: int, settings: argparse.Namespace) -> int:
-    """Say how a request stands; having asked is a yes unless the answer is a no already."""
-    verdict = portal.get(f"change-requests/{number}/verdict/")
-    portal.voice.result.update(verdict)
-    tell(portal.voice, verdict, set())
-    return NO if meaning_of(verdict, settings) == NO else YES
+def standing(client: Portal, number: int, args: argparse.Namespace) -> int:
+    """Print the current verdict. Succeeds unless the request has already failed."""
+    verdict = client.get(f"change-requests/{number}/verdict/")
+    client.voice.result.update(verdict)
+    tell(client.voice, verdict, set())
+    return NO if meaning_of(verdict, args) == NO else YES

@@ -27,17 +27,19 @@ def connect(
     credentials: str = "",
     by: User,
 ) -> GateConnection:
-    """Let a CI system's deployments wait for change requests of the project.
+    """Connect a CI system so that its deployments wait for the project's change requests.
 
     Raises:
-        NotPermitted: without ``manage_project``.
-        InvalidInput: a field does not fit.
+        NotPermitted: the user lacks ``manage_project``.
+        InvalidInput: a field is invalid.
     """
     require(Permission.MANAGE_PROJECT, by, project)
-    found = known_systems().get(system)
-    if found is None:
-        raise InvalidInput.of("system", f"Use one of {', '.join(known_systems())}.")
-    made = GateConnection(
+    ci_system = known_systems().get(system)
+    if ci_system is None:
+        raise InvalidInput.of(
+            "system", f"Unknown CI system. Use one of {', '.join(known_systems())}."
+        )
+    connection = GateConnection(
         project=project,
         system=system,
         url=url.strip().rstrip("/"),
@@ -47,33 +49,33 @@ def connect(
         credentials=credentials,
         created_by=by,
     )
-    found.check(made)
-    if made.url:
+    ci_system.check(connection)
+    if connection.url:
         try:
-            check_url(made.url)
+            check_url(connection.url)
         except OutgoingRefused as error:
             raise InvalidInput.of("url", error.sentence) from error
     for name in ("secret", "credentials"):
-        if getattr(made, name) and not SECRET_NAME.fullmatch(getattr(made, name)):
+        if getattr(connection, name) and not SECRET_NAME.fullmatch(getattr(connection, name)):
             raise InvalidInput.of(
                 name,
-                "Give the name of a file that the operator mounts, not its content or path.",
+                "Enter the name of a mounted secret file, not its content or path.",
             )
-    bind_secret(credentials_ref(made), field="credentials", by=by)
-    bind_secret(verification_ref(made), field="secret", by=by)
-    made.save(force_insert=True)
+    bind_secret(credentials_ref(connection), field="credentials", by=by)
+    bind_secret(verification_ref(connection), field="secret", by=by)
+    connection.save(force_insert=True)
     record(
         GateEvent.CONNECTED,
-        subject=made,
+        subject=connection,
         by=by,
-        system=found.title,
-        place=made.url or "any address",
+        system=ci_system.title,
+        place=connection.url or "any address",
     )
-    return made
+    return connection
 
 
 def _environment(project: Project, name: str) -> Environment:
-    found = project.environments.in_use().filter(name__now_or_formerly=name).first()
-    if found is None:
+    environment = project.environments.in_use().filter(name__now_or_formerly=name).first()
+    if environment is None:
         raise InvalidInput.of("environment", f"{project.slug} has no environment {name}.")
-    return found
+    return environment

@@ -13,22 +13,24 @@ from integrations.deployment_gates.models import GateConnection, GateState
 
 @transaction.atomic(durable=True)
 def disconnect(pk: int, *, by: User) -> GateConnection:
-    """Answer it nothing any more: what waits there goes on waiting until its own time is over.
+    """Disconnect a CI system. Its waiting jobs get no decision and eventually time out.
 
     Raises:
-        NotFound: there is none that ``by`` may see.
-        NotPermitted: without ``manage_project``.
+        NotFound: the connection does not exist or is not visible to ``by``.
+        NotPermitted: the user lacks ``manage_project``.
     """
     visible = GateConnection.objects.visible_to(by).filter(pk=pk, ended_at=None)
     rows = GateConnection.objects.select_for_update(of=("self",), no_key=True)
-    found = rows.select_related("project").filter(pk__in=visible).first()
-    if found is None:
-        raise NotFound("There is no such connection that you may see.")
-    require(Permission.MANAGE_PROJECT, by, found.project)
+    connection = rows.select_related("project").filter(pk__in=visible).first()
+    if connection is None:
+        raise NotFound("The connection does not exist, or you do not have permission to view it.")
+    require(Permission.MANAGE_PROJECT, by, connection.project)
     now = timezone.now()
-    found.ended_at = now
-    found.save(update_fields=["ended_at"])
-    waiting = found.requests.filter(state=GateState.WAITING)
-    waiting.update(state=GateState.EXPIRED, answered_at=now, said="It was disconnected.", lent="")
-    record(GateEvent.DISCONNECTED, subject=found, by=by, place=found.url or "any address")
-    return found
+    connection.ended_at = now
+    connection.save(update_fields=["ended_at"])
+    waiting = connection.requests.filter(state=GateState.WAITING)
+    waiting.update(
+        state=GateState.EXPIRED, answered_at=now, said="The CI system was disconnected.", lent=""
+    )
+    record(GateEvent.DISCONNECTED, subject=connection, by=by, place=connection.url or "any address")
+    return connection

@@ -1,4 +1,4 @@
-"""The run that used an approval reports how its deployment ended."""
+"""Record the deployment result reported by the run that used the approval."""
 
 from django.db import transaction
 from django.db.models import Q
@@ -18,8 +18,8 @@ def report_result(
     """End the manual deployment that the run was cleared for. Repeating a report changes nothing.
 
     Raises:
-        NotPermitted: the run used no approval here, or another account asked for it. Service accounts
-            need ``submit_change``, people ``deploy_to_environment``.
+        NotPermitted: the run used no approval here, or another account requested it. Service accounts
+            need ``submit_change``, users ``deploy_to_environment``.
         NotWaiting: the target is not manual, or the deployment ended with another result.
         InvalidInput: the result or the comment is invalid.
     """

@@ -1,4 +1,4 @@
-"""A CI system calls: look who it is before anything it says is read."""
+"""Receive a CI system's webhook, verifying its signature before parsing it."""
 
 from collections.abc import Mapping
 from uuid import UUID
@@ -12,23 +12,23 @@ from integrations.deployment_gates.registry import known_systems
 
 
 def take_call(key: UUID, headers: Mapping[str, str], body: bytes) -> str:
-    """Take a call; return what was done with it. No account calls: the signature is the permission.
+    """Process a webhook and return a status message. The signature authenticates the call.
 
     Raises:
-        UnknownGate: nothing is connected at this address.
-        CallRefused: it is not signed as it should be, or cannot be read.
+        UnknownGate: no connection has this key.
+        WebhookRejected: the signature or the body is invalid.
     """
     rows = GateConnection.objects.select_related("project").filter(key=key, ended_at=None)
     connection = rows.first()
     system = known_systems().get(connection.system) if connection else None
     if connection is None or system is None or "secret" not in system.needs:
-        raise UnknownGate("No CI system is connected at this address.")
-    given = {name.lower(): value for name, value in headers.items()}
+        raise UnknownGate("No CI system is connected at this URL.")
+    lowercase_headers = {name.lower(): value for name, value in headers.items()}
     try:
-        question = system.read(connection, given, body)
+        gate_input = system.read(connection, lowercase_headers, body)
     except (orjson.JSONDecodeError, AttributeError, KeyError, TypeError, ValueError) as error:
-        raise CallRefused("The body is not what this system sends.") from error
-    if question is None:
-        return "Taken; it asks nothing."
-    take_question(connection, question)
-    return "Taken; it is answered as soon as there is an answer."
+        raise CallRefused("The request body is not a valid payload for this CI system.") from error
+    if gate_input is None:
+        return "Received. The event does not need a decision."
+    take_question(connection, gate_input)
+    return "Received. The decision will be sent when it is available."

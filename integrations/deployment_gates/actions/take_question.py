@@ -1,4 +1,4 @@
-"""Take a question of a CI system."""
+"""Store an incoming gate request."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -14,25 +14,25 @@ from integrations.deployment_gates.system import Question
 def take_question(
     connection: GateConnection, question: Question, *, by: User | None = None
 ) -> GateRequest:
-    """Keep it until it is answered; asked again, it is the same one.
+    """Store the request until it is decided. A repeated request returns the same row.
 
-    A question changes nothing that is decided here, so it leaves no event; the answer does.
+    No audit event is recorded until there is a decision.
     """
-    here = connection.project.environments.in_use().filter(
+    environments = connection.project.environments.in_use().filter(
         name__now_or_formerly=question.environment.lower()
     )
-    found, _ = GateRequest.objects.get_or_create(
+    gate_request, _ = GateRequest.objects.get_or_create(
         connection=connection,
         external_id=question.external_id,
         defaults={
             "run": question.run,
             "named": question.environment[:255],
-            "environment": here.first(),
+            "environment": environments.first(),
             "commit": question.commit,
             "repository": question.repository[:500],
             "asked_by": by,
             "asked_for": question.change_request,
-            # People follow it: what leads to no page is left out.
+            # Shown to users as a link, so accept only HTTP URLs.
             "link": question.link if question.link.startswith(("https://", "http://")) else "",
             "answer": dict(question.answer),
             "lent": question.lent and sealed(question.lent, connection, question.external_id),
@@ -40,4 +40,4 @@ def take_question(
             "expires_at": timezone.now() + known_systems()[connection.system].waits_for,
         },
     )
-    return found
+    return gate_request

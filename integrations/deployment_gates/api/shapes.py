@@ -1,4 +1,4 @@
-"""Gates in JSON."""
+"""Serializers for CI gates."""
 
 from typing import Any
 
@@ -12,7 +12,7 @@ from integrations.deployment_gates.registry import known_systems
 
 
 class ConnectedGateSerializer(serializers.Serializer[Any]):
-    """A connected CI system; never its secrets."""
+    """A connected CI system. Secrets are never included."""
 
     id = serializers.IntegerField()
     system = serializers.CharField()
@@ -20,48 +20,53 @@ class ConnectedGateSerializer(serializers.Serializer[Any]):
     url = serializers.CharField()
     account = serializers.CharField()
     environment = serializers.CharField(source="environment.name", default=None, allow_null=True)
-    address = serializers.SerializerMethodField(help_text="Where the system calls, if it does.")
-    trouble = serializers.CharField(help_text="Why the last call came to nothing.")
+    address = serializers.SerializerMethodField(
+        help_text="The webhook URL, for systems that call Gatehouse."
+    )
+    trouble = serializers.CharField(help_text="The error from the last failed call, if any.")
     created_at = serializers.DateTimeField()
 
     def get_address(self, gate: GateConnection) -> str:
-        """Return it, whole."""
+        """Return the absolute webhook URL."""
         return f"{settings.PUBLIC_URL.rstrip('/')}/api/v1/gate-calls/{gate.key}/"
 
 
 class NewGateSerializer(StrictSerializer):
     """A CI system to connect."""
 
-    system = Choice([(name, each.title) for name, each in known_systems().items()])
+    system = Choice([(name, ci_system.title) for name, ci_system in known_systems().items()])
     url = Text(
         max_length=300,
         required=False,
-        help_text="Of its API, such as https://api.github.com or https://gitlab.example.com.",
+        help_text="The API URL, such as https://api.github.com or https://gitlab.example.com.",
     )
     account = Text(
         max_length=200,
         required=False,
-        help_text="The GitHub App's number; the path of the GitLab project.",
+        help_text="The GitHub App ID, or the GitLab project path.",
     )
     environment = Text(
         max_length=100,
         required=False,
-        help_text="To which the runs of its workspaces deploy: Terraform names none.",
+        help_text="Terraform only: the environment that its workspaces deploy to.",
     )
     secret = Text(
         max_length=100,
         required=False,
-        help_text="File in GATE_SECRETS_DIR with the secret that signs its calls.",
+        help_text="Name of the file in GATE_SECRETS_DIR that contains the webhook secret.",
     )
     credentials = Text(
         max_length=100,
         required=False,
-        help_text="File in NOTIFICATION_SECRETS_DIR with the App's private key, or a bot's token.",
+        help_text=(
+            "Name of the file in NOTIFICATION_SECRETS_DIR that contains the App's private key or "
+            "an API token."
+        ),
     )
 
 
 class GateRequestSerializer(serializers.Serializer[Any]):
-    """A question, and what was answered."""
+    """A CI job's request to deploy, and the decision."""
 
     id = serializers.IntegerField()
     gate = serializers.IntegerField(source="connection_id")
@@ -69,16 +74,16 @@ class GateRequestSerializer(serializers.Serializer[Any]):
     commit = serializers.CharField()
     change_request = serializers.IntegerField(source="change_request_id", allow_null=True)
     state = serializers.ChoiceField(GateState.choices)
-    said = serializers.CharField(help_text="What the system was told last.")
+    said = serializers.CharField(help_text="The last message sent to the CI system.")
     link = serializers.CharField()
     asked_at = serializers.DateTimeField()
     answered_at = serializers.DateTimeField(allow_null=True)
 
 
 class GateQuestionSerializer(StrictSerializer):
-    """A run that wants to deploy."""
+    """A pipeline run's request to deploy."""
 
-    run = Text(max_length=120, help_text="What your system calls this run.")
+    run = Text(max_length=120, help_text="Your CI system's ID for this run.")
     job = Text(max_length=60, required=False)
     commit = Text(max_length=64, required=False)
     repository = Text(
@@ -87,43 +92,53 @@ class GateQuestionSerializer(StrictSerializer):
         help_text="URL of the commit's repository. A commit is only compared with the named change "
         "request if the release was built from that repository, or if this is omitted.",
     )
-    change_request = Text(max_length=24, required=False, help_text="If the pipeline knows it.")
+    change_request = Text(
+        max_length=24, required=False, help_text="The change request, if the pipeline knows it."
+    )
     callback = Text(
         max_length=300,
         required=False,
-        help_text="Path below the gate's address that is called with the answer.",
+        help_text="A path under the connection's URL that receives the decision.",
     )
     system = Choice(
-        [(name, each.title) for name, each in known_systems().items() if each.jobs_ask],
+        [
+            (name, ci_system.title)
+            for name, ci_system in known_systems().items()
+            if ci_system.jobs_ask
+        ],
         required=False,
-        help_text="Whose `job` waits, if Gatehouse is to let it go on there.",
+        help_text="The CI system in which Gatehouse should resume `job`.",
     )
 
 
 class GatePollSerializer(StrictSerializer):
-    """The query of the URL in `Location`."""
+    """The query parameters of the URL in the `Location` header."""
 
     request = serializers.IntegerField(min_value=1, max_value=LARGEST_ID)
 
 
 class RunResultSerializer(AttestationSerializer):
-    """How a run's deployment ended. A failure needs a comment."""
+    """The result of a run's deployment. A failure requires a comment."""
 
-    run = Text(max_length=200, help_text="As sent to `gate/`, or the CI system's id of the run.")
+    run = Text(
+        max_length=200, help_text="The value sent to `gate/`, or the CI system's ID for the run."
+    )
 
 
 class ClearanceSerializer(serializers.Serializer[Any]):
-    """Whether a change request may be deployed at this moment."""
+    """Whether a change request may be deployed now."""
 
     may_deploy = serializers.BooleanField(source="granted")
-    reasons = serializers.ListField(child=serializers.CharField(), help_text="Why not.")
+    reasons = serializers.ListField(
+        child=serializers.CharField(), help_text="Why the change cannot be deployed."
+    )
     blocked_by = serializers.IntegerField(
-        allow_null=True, help_text="The change request that goes first."
+        allow_null=True, help_text="The change request that must deploy first."
     )
 
 
 class GateAnswerSerializer(serializers.Serializer[Any]):
-    """The answer; `200` also for no."""
+    """The gate's decision. Rejections also return `200`."""
 
     decision = serializers.ChoiceField(["approved", "rejected", "pending"])
     summary = serializers.CharField()

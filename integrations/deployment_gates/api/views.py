@@ -1,4 +1,4 @@
-"""Gates: connected by people, asked by CI systems and pipelines."""
+"""API endpoints for managing CI connections and for calling the gate."""
 
 from typing import Any, Final
 from uuid import UUID
@@ -50,7 +50,7 @@ class GatesView(Endpoint):
         answer=ConnectedGateSerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
-        """Of one project."""
+        """Returns the project's active connections."""
         rows = GateConnection.objects.filter(project=self.project(slug), ended_at=None)
         return self.listed(rows.select_related("project", "environment"), ConnectedGateSerializer)
 
@@ -64,10 +64,10 @@ class GatesView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str) -> Response:
-        """Needs ``manage_project``."""
+        """Requires ``manage_project``."""
         project = self.project(slug)
-        made = connect(project, **self.body(NewGateSerializer), by=self.caller)
-        return Response(ConnectedGateSerializer(made).data, status=201)
+        connection = connect(project, **self.body(NewGateSerializer), by=self.caller)
+        return Response(ConnectedGateSerializer(connection).data, status=201)
 
 
 class GateView(Endpoint):
@@ -83,7 +83,7 @@ class GateView(Endpoint):
         scope=Scope.ADMIN,
     )
     def delete(self, request: Request, pk: int) -> Response:
-        """It is answered nothing any more."""
+        """Gatehouse stops sending decisions to the system."""
         disconnect(pk, by=self.caller)
         return Response(status=204)
 
@@ -95,12 +95,12 @@ class GateRequestsView(Endpoint):
 
     @call(
         "gates",
-        "List what CI systems asked",
+        "List gate requests",
         name="gate_requests_list",
         answer=GateRequestSerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
-        """With the answers, newest first."""
+        """Newest first, with their decisions."""
         rows = GateRequest.objects.filter(connection__project=self.project(slug))
         return self.listed(rows, GateRequestSerializer)
 
@@ -112,18 +112,18 @@ class AskView(Endpoint):
 
     @call(
         "gates",
-        "Ask whether a run may deploy now",
+        "Check whether a run may deploy now",
         name="gates_ask",
         body=GateQuestionSerializer,
         answer=GateAnswerSerializer,
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, slug: str, name: str) -> Response:
-        """Ask again while the decision is ``pending``. One approval serves one run."""
+        """Repeat the call while the decision is ``pending``. Only one run can use an approval."""
         environment = self.environment(slug, name)
-        answer = ask(environment, **self.body(GateQuestionSerializer), by=self.caller)
-        location = request.build_absolute_uri(f"{request.path}?request={answer.gate_request}")
-        return Response(GateAnswerSerializer(answer).data, headers={"Location": location})
+        decision = ask(environment, **self.body(GateQuestionSerializer), by=self.caller)
+        location = request.build_absolute_uri(f"{request.path}?request={decision.gate_request}")
+        return Response(GateAnswerSerializer(decision).data, headers={"Location": location})
 
     @call(
         "gates",
@@ -144,8 +144,8 @@ class AskView(Endpoint):
             )
         params = GatePollSerializer(data=request.query_params.dict())
         params.is_valid(raise_exception=True)
-        answer = ask_again(environment, params.validated_data["request"], by=self.caller)
-        return Response(GateAnswerSerializer(answer).data, headers={"Cache-Control": "no-store"})
+        decision = ask_again(environment, params.validated_data["request"], by=self.caller)
+        return Response(GateAnswerSerializer(decision).data, headers={"Cache-Control": "no-store"})
 
 
 class RunResultView(Endpoint):
@@ -155,7 +155,7 @@ class RunResultView(Endpoint):
 
     @call(
         "gates",
-        "Report how a run's deployment ended",
+        "Report a run's deployment result",
         name="gates_report_result",
         body=RunResultSerializer,
         answer=DeploymentSummarySerializer,
@@ -178,41 +178,41 @@ class ClearanceView(Endpoint):
         answer=ClearanceSerializer,
     )
     def get(self, request: Request, number: int) -> Response:
-        """Evaluated at this moment. Unlike `gate/`, it does not use up the approval."""
+        """Evaluated at request time. Unlike `gate/`, this does not use up the approval."""
         rows = ChangeRequest.objects.visible_to(self.caller).filter(pk=number)
         change_request = one(rows, f"no change request CR-{number}")
         return Response(ClearanceSerializer(check_clearance(change_request)).data)
 
 
 class GateCallSerializer(serializers.Serializer[Any]):
-    """Whatever the CI system sends."""
+    """The CI system's webhook payload."""
 
 
 class TakenCallSerializer(serializers.Serializer[Any]):
-    """What was done with it."""
+    """The result of processing the webhook."""
 
     detail = serializers.CharField()
 
 
 class GateCallView(Endpoint):
-    """``gate-calls/{key}/``: no account calls here, the signature is the permission."""
+    """``gate-calls/{key}/``: authenticated by the webhook signature, not by an account."""
 
     authentication_classes = []
     permission_classes = [AllowAny]
 
     @call(
         "gates",
-        "Take a CI system's question",
+        "Receive a CI system's webhook",
         name="gate_calls_take",
         body=GateCallSerializer,
         answer=TakenCallSerializer,
     )
     def post(self, request: Request, key: UUID) -> Response:
-        """Signed over the raw bytes. The answer follows by a call to the system.
+        """The signature covers the raw body. The decision is sent later in a callback.
 
-        `200`, since Terraform sends a call again that is answered otherwise.
+        Returns `200` because Terraform retries on any other status.
         """
         body: bytes = request.stream.read(LARGEST + 1) if request.stream else b""
         if len(body) > LARGEST:
-            raise CallRefused(f"A call has at most {LARGEST} bytes.")
+            raise CallRefused(f"The request body is larger than {LARGEST} bytes.")
         return Response({"detail": take_call(key, request.headers, body)})

@@ -1,1 +1,1 @@
-"""Each folder has a ``system.py`` with ``SYSTEM``, which says everything about one CI system's gate."""
+"""CI system adapters. Each package defines ``SYSTEM`` in its ``system.py``."""

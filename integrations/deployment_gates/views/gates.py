@@ -1,4 +1,4 @@
-"""The CI systems whose jobs wait for a project's change requests, and what they asked."""
+"""The CI gates page: a project's connections and their gate requests."""
 
 from typing import Any, ClassVar
 
@@ -26,37 +26,35 @@ class GatesPage(FormPage, ProjectPage):
     form_class: ClassVar[type[forms.Form] | None] = ConnectForm
 
     def form(self, data: Any = None) -> forms.Form | None:
-        """Offer the project's own environments."""
+        """Limit the environment choices to the project."""
         return ConnectForm(data, environments=self.project.environments.in_use())
 
     def context(self) -> dict[str, Any]:
-        """List both, newest questions first."""
+        """List the connections and the newest gate requests."""
         gates = GateConnection.objects.filter(project=self.project, ended_at=None).select_related(
             "environment"
         )
-        asked = GateRequest.objects.filter(connection__project=self.project)
-        shown = slice_of(asked.select_related("connection"), self.request, descending=True)
-        calls = f"{settings.PUBLIC_URL.rstrip('/')}/api/v1/gate-calls/"
+        gate_requests = GateRequest.objects.filter(connection__project=self.project)
+        page = slice_of(gate_requests.select_related("connection"), self.request, descending=True)
+        webhook_base_url = f"{settings.PUBLIC_URL.rstrip('/')}/api/v1/gate-calls/"
         systems = known_systems()
         return {
             **super().context(),
             "gates": [
-                (each, systems[each.system].title, "secret" in systems[each.system].needs)
-                for each in gates
+                (gate, systems[gate.system].title, "secret" in systems[gate.system].needs)
+                for gate in gates
             ],
-            "calls_url": calls,
-            "shown": shown,
-            "questions": [(each, systems[each.connection.system].title) for each in shown.rows],
+            "calls_url": webhook_base_url,
+            "shown": page,
+            "questions": [(row, systems[row.connection.system].title) for row in page.rows],
             "may_manage": self.permissions.may(Permission.MANAGE_PROJECT),
         }
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Connect it."""
         connect(self.project, **fields, by=self.caller)
-        return "It is connected."
+        return "CI system connected."
 
     def back(self) -> str:
-        """Return this page."""
         return reverse("deployment_gates:gates", args=[self.project.slug])
 
 
@@ -66,13 +64,12 @@ class Disconnect(GatesPage):
     form_class = None
 
     def form(self, data: Any = None) -> None:
-        """Ask nothing."""
+        """Disconnecting needs no form."""
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Lead whoever signed in again on the way here to the page itself."""
+        """Redirect users who arrive here after signing in again."""
         return redirect(self.back())
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Disconnect it."""
         disconnect(self.kwargs["pk"], by=self.caller)
-        return "It is disconnected."
+        return "CI system disconnected."

@@ -1,4 +1,4 @@
-"""Take a repository from a project."""
+"""Remove a repository from a project."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -13,18 +13,18 @@ from integrations.forges.models import Repository
 
 @transaction.atomic(durable=True)
 def forget_repository(pk: int, *, by: User) -> None:
-    """Ask its forge nothing any more.
+    """Stop querying the Git provider for this repository.
 
     Raises:
-        NotFound: there is none that this person may see.
-        NotPermitted: without ``manage_project``.
+        NotFound: the repository does not exist or is not visible to the user.
+        NotPermitted: the user lacks ``manage_project``.
     """
     visible = Repository.objects.visible_to(by).standing().filter(pk=pk)
     rows = Repository.objects.select_for_update(of=("self",), no_key=True)
-    found = rows.select_related("project").filter(pk__in=visible).first()
-    if found is None:
-        raise NotFound("There is no such repository that you may see.")
-    require(Permission.MANAGE_PROJECT, by, found.project)
-    found.ended_at = timezone.now()
-    found.save(update_fields=["ended_at"])
-    record(ForgeEvent.FORGOTTEN, subject=found, by=by, place=str(found))
+    repository = rows.select_related("project").filter(pk__in=visible).first()
+    if repository is None:
+        raise NotFound("The repository does not exist, or you do not have permission to view it.")
+    require(Permission.MANAGE_PROJECT, by, repository.project)
+    repository.ended_at = timezone.now()
+    repository.save(update_fields=["ended_at"])
+    record(ForgeEvent.FORGOTTEN, subject=repository, by=by, place=str(repository))

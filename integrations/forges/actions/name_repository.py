@@ -1,4 +1,4 @@
-"""Name a repository of a project, so that its forge is asked what a change brings."""
+"""Add a repository to a project, so that change requests show its commits and pull requests."""
 
 from django.db import transaction
 
@@ -26,65 +26,70 @@ def name_repository(
     tickets: str = "",
     by: User,
 ) -> Repository:
-    """Let its forge be asked, from the next change request on.
+    """Add a repository whose Git provider is queried for future change requests.
 
     Args:
-        project: whose code lies there.
-        address: of its page, or the one that it is cloned from.
-        forge: of those that are known; recognised by the address when it is left out.
-        secret: file in NOTIFICATION_SECRETS_DIR with a token that may read it.
-        tickets: what the address of a ticket in another system begins with, up to its number.
-        by: somebody with ``manage_project``.
+        project: the project that owns the code.
+        address: the repository's web or clone URL.
+        forge: the Git provider; detected from the URL if omitted.
+        secret: the file in NOTIFICATION_SECRETS_DIR that contains a read token.
+        tickets: the URL prefix of tickets in an external tracker.
+        by: a user with ``manage_project``.
 
     Raises:
-        NotPermitted: without ``manage_project``.
-        InvalidInput: a field does not fit.
-        AlreadyExists: the project names it already.
+        NotPermitted: the user lacks ``manage_project``.
+        InvalidInput: a field is invalid.
+        AlreadyExists: the project already has this repository.
     """
     require(Permission.MANAGE_PROJECT, by, project)
     Project.objects.select_for_update(no_key=True).get(pk=project.pk)
-    home = home_of(address.strip())
-    if not home:
+    url = home_of(address.strip())
+    if not url:
         raise InvalidInput.of(
-            "address", "Give the address of its page, such as https://github.com/acme/payments."
+            "address", "Enter the repository's URL, such as https://github.com/acme/payments."
         )
-    _check(home, forge, secret, tickets)
-    if project.repositories.standing().filter(address__iexact=home).exists():
-        raise AlreadyExists(f"The project names {home} already.")
-    made = Repository.objects.create(
+    _check(url, forge, secret, tickets)
+    if project.repositories.standing().filter(address__iexact=url).exists():
+        raise AlreadyExists(f"{url} is already a repository of this project.")
+    repository = Repository.objects.create(
         project=project,
-        forge=forge or forge_at(home),
-        address=home,
+        forge=forge or forge_at(url),
+        address=url,
         secret=secret,
         tickets=tickets.strip(),
         created_by=by,
     )
-    bind_secret(token_ref(made), field="secret", by=by)
-    title = known_forges()[made.forge].title
-    record(ForgeEvent.NAMED, subject=made, by=by, place=str(made), forge=title)
-    return made
+    bind_secret(token_ref(repository), field="secret", by=by)
+    title = known_forges()[repository.forge].title
+    record(ForgeEvent.NAMED, subject=repository, by=by, place=str(repository), forge=title)
+    return repository
 
 
-def _check(home: str, forge: str, secret: str, tickets: str) -> None:
-    known = known_forges()
-    if forge and forge not in known:
-        raise InvalidInput.of("forge", f"Use one of {', '.join(known)}.")
-    if not forge and not forge_at(home):
-        titles = ", ".join(each.title for each in known.values())
-        raise InvalidInput.of("forge", f"Say what answers at {home}: {titles}.")
-    where = known[forge or forge_at(home)].home(home)
-    if not where:
-        raise InvalidInput.of("address", "This is a forge's address, but no repository's.")
+def _check(url: str, forge: str, secret: str, tickets: str) -> None:
+    providers = known_forges()
+    if forge and forge not in providers:
+        raise InvalidInput.of("forge", f"Unknown Git provider. Use one of {', '.join(providers)}.")
+    if not forge and not forge_at(url):
+        titles = ", ".join(provider.title for provider in providers.values())
+        raise InvalidInput.of(
+            "forge", f"Cannot detect the Git provider of {url}. Select one of {titles}."
+        )
+    api_url = providers[forge or forge_at(url)].home(url)
+    if not api_url:
+        raise InvalidInput.of(
+            "address",
+            "This URL does not point to a repository. Include the owner and the repository name.",
+        )
     try:
-        check_url(where)
+        check_url(api_url)
     except OutgoingRefused as error:
         raise InvalidInput.of("address", error.sentence) from error
     if secret and not SECRET_NAME.fullmatch(secret):
         raise InvalidInput.of(
-            "secret", "Give the name of a file that the operator mounts, not its content or path."
+            "secret", "Enter the name of a mounted secret file, not its content or path."
         )
     if tickets and not tickets.strip().startswith(("https://", "http://")):
         raise InvalidInput.of(
             "tickets",
-            "Give a ticket's address up to its number, such as https://acme.atlassian.net/browse/PAY-.",
+            "Enter a ticket URL without the number, such as https://acme.atlassian.net/browse/PAY-.",
         )

@@ -1,4 +1,4 @@
-"""The repositories of a project, in JSON."""
+"""API endpoints for a project's repositories."""
 
 from typing import Any
 
@@ -15,38 +15,44 @@ from integrations.forges.actions.name_repository import name_repository
 from integrations.forges.models import Repository
 from integrations.forges.registry import known_forges
 
-_FORGES = [(name, each.title) for name, each in known_forges().items()]
+_FORGES = [(name, provider.title) for name, provider in known_forges().items()]
 
 
 class RepositorySerializer(serializers.Serializer[Any]):
-    """A repository whose forge is asked; never its token."""
+    """A repository at a Git provider. The token is never included."""
 
     id = serializers.IntegerField()
     project = serializers.CharField(source="project.slug")
     forge = serializers.ChoiceField(_FORGES)
     address = serializers.CharField()
     tickets = serializers.CharField()
-    trouble = serializers.CharField(help_text="Why the forge told nothing when it was asked last.")
+    trouble = serializers.CharField(help_text="The error from the last failed request, if any.")
     looked_at = serializers.DateTimeField(
-        allow_null=True, help_text="When the forge answered last."
+        allow_null=True, help_text="When the Git provider last responded."
     )
     created_at = serializers.DateTimeField()
 
 
 class NewRepositorySerializer(StrictSerializer):
-    """A repository to name."""
+    """A repository to add."""
 
-    address = Text(max_length=300, help_text="Of its page, such as https://github.com/acme/api.")
-    forge = Choice(_FORGES, required=False, help_text="When its host's name does not tell.")
+    address = Text(
+        max_length=300, help_text="The repository's URL, such as https://github.com/acme/api."
+    )
+    forge = Choice(
+        _FORGES,
+        required=False,
+        help_text="The Git provider. Required if it cannot be detected from the host name.",
+    )
     secret = Text(
         max_length=100,
         required=False,
-        help_text="File in NOTIFICATION_SECRETS_DIR with a token that may read it.",
+        help_text="Name of the file in NOTIFICATION_SECRETS_DIR that contains a read token.",
     )
     tickets = Text(
         max_length=300,
         required=False,
-        help_text="What the address of a ticket elsewhere begins with, up to its number.",
+        help_text="The URL prefix of tickets in an external tracker, without the ticket number.",
     )
 
 
@@ -62,13 +68,13 @@ class RepositoriesView(Endpoint):
         answer=RepositorySerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
-        """With how their forges answer."""
+        """Includes the connection status of each repository."""
         rows = self.project(slug).repositories.standing()
         return self.listed(rows.select_related("project"), RepositorySerializer)
 
     @call(
         "projects",
-        "Name a repository",
+        "Add a repository",
         name="repositories_create",
         body=NewRepositorySerializer,
         answer=RepositorySerializer,
@@ -76,10 +82,10 @@ class RepositoriesView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str) -> Response:
-        """Its forge is asked for the commits, pull requests and tickets of every change request."""
+        """Gatehouse fetches the commits, pull requests and tickets of each change request from it."""
         project = self.project(slug)
-        made = name_repository(project, **self.body(NewRepositorySerializer), by=self.caller)
-        return Response(RepositorySerializer(made).data, status=201)
+        repository = name_repository(project, **self.body(NewRepositorySerializer), by=self.caller)
+        return Response(RepositorySerializer(repository).data, status=201)
 
 
 class RepositoryView(Endpoint):
@@ -87,12 +93,12 @@ class RepositoryView(Endpoint):
 
     @call(
         "projects",
-        "Forget a repository",
+        "Remove a repository",
         name="repositories_delete",
         status=204,
         scope=Scope.ADMIN,
     )
     def delete(self, request: Request, pk: int) -> Response:
-        """Its forge is asked nothing any more."""
+        """Gatehouse stops querying the Git provider for this repository."""
         forget_repository(pk, by=self.caller)
         return Response(status=204)

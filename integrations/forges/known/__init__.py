@@ -1,1 +1,1 @@
-"""Every module here is one kind of forge."""
+"""Git provider adapters. Each module defines ``FORGE``."""

@@ -1,7 +1,7 @@
-"""Gitea and Forgejo, which have the same interface.
+"""Adapter for Gitea and Forgejo, which share an API.
 
-Their own description of it at ``/api/swagger``: ``repoCompareDiff`` returns every commit, the newest first;
-``repoListPullRequests`` has null where one could not be read, and at most 50 on a page unless set otherwise.
+Source: their ``/api/swagger``. ``repoCompareDiff`` returns all commits, newest first.
+``repoListPullRequests`` returns null for unreadable entries, and at most 50 per page by default.
 """
 
 from collections.abc import Iterable, Mapping
@@ -23,44 +23,44 @@ PAGE: Final = 50
 
 
 class Gitea(Forge):
-    """The last two parts of a path are a repository; what stands before is where the forge begins."""
+    """The last two path segments identify a repository; earlier ones are the install prefix."""
 
     name = "gitea"
     title = "Gitea or Forgejo"
     hosts = ("gitea", "forgejo", "codeberg.org")
 
-    def home(self, address: str) -> str:
-        """The interface is below ``/api/v1``."""
-        host, path = parts_of(address)
+    def home(self, url: str) -> str:
+        """Return the repository's URL under ``/api/v1``."""
+        host, path = parts_of(url)
         if len(path) < 2:  # noqa: PLR2004 -- owner and name
             return ""
         return "/".join([host, *path[:-2], "api/v1/repos", *path[-2:]])
 
     def headers(self, token: str) -> Mapping[str, str]:
-        """Its own word before the token."""
+        """Use the ``token`` authorization scheme."""
         return {"authorization": f"token {token}"} if token else {}
 
-    def span(self, calls: Calls, base: str, head: str) -> Span:
-        """Without what it would have to compute for each commit."""
-        plain = {"files": "false", "verification": "false", "stat": "false"}
-        found = calls.get(f"/compare/{base}...{head}", **plain)
-        changes = [change_of(each) for each in found.get("commits") or ()]
-        return Span(changes[:MOST_COMMITS], len(changes))
+    def span(self, client: Calls, base: str, head: str) -> Span:
+        """Compare without the expensive per-commit details."""
+        without_details = {"files": "false", "verification": "false", "stat": "false"}
+        payload = client.get(f"/compare/{base}...{head}", **without_details)
+        commits = [change_of(item) for item in payload.get("commits") or ()]
+        return Span(commits[:MOST_COMMITS], len(commits))
 
-    def commit(self, calls: Calls, commit: str) -> Any:
-        """By its SHA."""
-        return calls.get(
+    def commit(self, client: Calls, commit: str) -> Any:
+        """Fetch a commit by SHA."""
+        return client.get(
             f"/git/commits/{commit}", files="false", verification="false", stat="false"
         )
 
-    def merged(self, calls: Calls, since: str) -> Iterable[Merged]:
-        """Closed ones include those that were never merged."""
+    def merged(self, client: Calls, since: str) -> Iterable[Merged]:
+        """List closed pull requests, skipping unmerged ones."""
         for number in range(1, 2 * MOST_PAGES + 1):
-            found = calls.get(
+            payload = client.get(
                 "/pulls", state="closed", sort="recentupdate", limit=PAGE, page=number
             )
-            yield from (merged_of(each) for each in found if each and each.get("merged"))
-            if not found or text_of(found[-1], "updated_at") < since:
+            yield from (merged_of(item) for item in payload if item and item.get("merged"))
+            if not payload or text_of(payload[-1], "updated_at") < since:
                 return
 
 

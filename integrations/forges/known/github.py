@@ -1,8 +1,8 @@
-"""GitHub, also an Enterprise Server's.
+"""Adapter for GitHub and GitHub Enterprise Server.
 
-docs.github.com, "Compare two commits": ``git log BASE..HEAD`` the other way round, 250 commits without pages
-and at most 100 on each with them; the changed files come with the first page. "Get a pull request":
-``merge_commit_sha`` is the merge, the squashed commit, or the last of those that were rebased.
+Source: docs.github.com. "Compare two commits" returns commits oldest first, up to 250 unpaginated
+or 100 per page, with the changed files on the first page. In "Get a pull request",
+``merge_commit_sha`` is the merge commit, the squashed commit or the last rebased commit.
 """
 
 from collections.abc import Iterable, Mapping
@@ -26,46 +26,46 @@ PAGE: Final = 100
 
 
 class GitHub(Forge):
-    """Two parts of a path are a repository."""
+    """Repositories are identified by two path segments: owner and name."""
 
     name = "github"
     title = "GitHub"
     hosts = ("github", "ghe.com")
 
-    def home(self, address: str) -> str:
-        """Its own host has the interface beside it, an Enterprise Server below ``/api/v3``."""
-        host, path = parts_of(address)
+    def home(self, url: str) -> str:
+        """Use the API host for github.com, or ``/api/v3`` for Enterprise Server."""
+        host, path = parts_of(url)
         if len(path) != 2:  # noqa: PLR2004 -- owner and name
             return ""
         return f"{github.api_url(host)}/repos/{'/'.join(path)}"
 
     def headers(self, token: str) -> Mapping[str, str]:
-        """Name the version of the interface that this was written for."""
+        """Include the API version that this adapter targets."""
         return github.api_headers(token)
 
-    def span(self, calls: Calls, base: str, head: str) -> Span:
-        """Read the last pages: the newest commits stand there."""
+    def span(self, client: Calls, base: str, head: str) -> Span:
+        """Read the last pages, which contain the newest commits."""
 
         def page(number: int) -> dict[str, Any]:
-            found = calls.get(f"/compare/{base}...{head}", per_page=PAGE, page=number)
-            return found if isinstance(found, dict) else {}
+            payload = client.get(f"/compare/{base}...{head}", per_page=PAGE, page=number)
+            return payload if isinstance(payload, dict) else {}
 
         first = page(1)
         count = int(first.get("total_commits") or 0)
         last = -(-count // PAGE)
         numbers = range(max(last - MOST_COMMITS // PAGE, 0) + 1, last + 1)
         pages = [first if number == 1 else page(number) for number in numbers]
-        found = [change_of(each) for one in pages for each in one.get("commits", ())]
-        return Span(found[::-1], count)
+        payload = [change_of(item) for result in pages for item in result.get("commits", ())]
+        return Span(payload[::-1], count)
 
-    def commit(self, calls: Calls, commit: str) -> Any:
-        """By its SHA."""
-        return calls.get(f"/commits/{commit}")
+    def commit(self, client: Calls, commit: str) -> Any:
+        """Fetch a commit by SHA."""
+        return client.get(f"/commits/{commit}")
 
-    def merged(self, calls: Calls, since: str) -> Iterable[Merged]:
-        """Closed ones include those that were never merged."""
+    def merged(self, client: Calls, since: str) -> Iterable[Merged]:
+        """List closed pull requests, skipping unmerged ones."""
         for number in range(1, MOST_PAGES + 1):
-            found = calls.get(
+            payload = client.get(
                 "/pulls",
                 state="closed",
                 sort="updated",
@@ -73,26 +73,26 @@ class GitHub(Forge):
                 per_page=PAGE,
                 page=number,
             )
-            yield from (merged_of(each) for each in found if each.get("merged_at"))
-            if len(found) < PAGE or text_of(found[-1], "updated_at") < since:
+            yield from (merged_of(item) for item in payload if item.get("merged_at"))
+            if len(payload) < PAGE or text_of(payload[-1], "updated_at") < since:
                 return
 
 
-def change_of(found: dict[str, Any]) -> Change:
-    """Return a commit as GitHub and Gitea write it."""
-    commit = part_of(found, "commit")
-    at = text_of(part_of(commit, "committer"), "date")
-    return Change(text_of(found, "sha"), text_of(commit, "message"), at)
+def change_of(payload: dict[str, Any]) -> Change:
+    """Parse a commit in the format of GitHub and Gitea."""
+    commit = part_of(payload, "commit")
+    committed_at = text_of(part_of(commit, "committer"), "date")
+    return Change(text_of(payload, "sha"), text_of(commit, "message"), committed_at)
 
 
-def merged_of(found: dict[str, Any]) -> Merged:
-    """Return a pull request as GitHub and Gitea write it."""
-    commits = {text_of(found, "merge_commit_sha"), text_of(part_of(found, "head"), "sha")}
+def merged_of(payload: dict[str, Any]) -> Merged:
+    """Parse a pull request in the format of GitHub and Gitea."""
+    commits = {text_of(payload, "merge_commit_sha"), text_of(part_of(payload, "head"), "sha")}
     return Merged(
-        name=f"#{found.get('number')}",
-        title=text_of(found, "title"),
-        text=text_of(found, "body"),
-        url=text_of(found, "html_url"),
+        name=f"#{payload.get('number')}",
+        title=text_of(payload, "title"),
+        text=text_of(payload, "body"),
+        url=text_of(payload, "html_url"),
         commits=frozenset(commits - {""}),
     )
 

@@ -1,9 +1,9 @@
-"""GitLab.
+"""Adapter for GitLab.
 
-docs.gitlab.com, "Repositories API": a comparison always has all commits. Its source, ``lib/api``: the oldest
-first (``commit`` is the last one), and 404 when one of the two is not there. Of a merge request,
-``merge_commit_sha`` and ``squash_commit_sha`` are null unless it was merged that way; ``sha`` is what a
-fast-forward brought.
+Sources: docs.gitlab.com, "Repositories API", and ``lib/api``. A comparison returns all commits,
+oldest first, or 404 if either commit is missing. A merge request's ``merge_commit_sha`` and
+``squash_commit_sha`` are null unless that merge method was used; ``sha`` covers fast-forward
+merges.
 """
 
 from collections.abc import Iterable, Mapping
@@ -26,7 +26,7 @@ PAGE: Final = 100
 
 
 class GitLab(Forge):
-    """Groups may be nested, so that a path has any number of parts."""
+    """Groups can be nested, so a project path can have any number of segments."""
 
     name = "gitlab"
     title = "GitLab"
@@ -34,52 +34,52 @@ class GitLab(Forge):
     merges = "merge request"
     sign = "!"
 
-    def home(self, address: str) -> str:
-        """The whole path is one part of the address."""
-        host, path = parts_of(address.partition("/-/")[0])
+    def home(self, url: str) -> str:
+        """Encode the whole project path as one URL segment."""
+        host, path = parts_of(url.partition("/-/")[0])
         if len(path) < 2:  # noqa: PLR2004 -- group and project
             return ""
         return f"{host}/api/v4/projects/{quote('/'.join(path), safe='')}"
 
     def headers(self, token: str) -> Mapping[str, str]:
-        """A token of a person, a project or a group."""
+        """Accept a personal, project or group access token."""
         return {"private-token": token} if token else {}
 
-    def span(self, calls: Calls, base: str, head: str) -> Span:
-        """All at once."""
-        found = calls.get("/repository/compare", **{"from": base, "to": head})
-        changes = [
-            Change(text_of(each, "id"), text_of(each, "message"), text_of(each, "committed_date"))
-            for each in found.get("commits") or ()
+    def span(self, client: Calls, base: str, head: str) -> Span:
+        """Fetch all commits in one request."""
+        payload = client.get("/repository/compare", **{"from": base, "to": head})
+        commits = [
+            Change(text_of(item, "id"), text_of(item, "message"), text_of(item, "committed_date"))
+            for item in payload.get("commits") or ()
         ]
-        return Span(changes[::-1][:MOST_COMMITS], len(changes))
+        return Span(commits[::-1][:MOST_COMMITS], len(commits))
 
-    def commit(self, calls: Calls, commit: str) -> Any:
-        """By its SHA."""
-        return calls.get(f"/repository/commits/{commit}")
+    def commit(self, client: Calls, commit: str) -> Any:
+        """Fetch a commit by SHA."""
+        return client.get(f"/repository/commits/{commit}")
 
-    def merged(self, calls: Calls, since: str) -> Iterable[Merged]:
-        """Merge requests."""
-        asked = {
+    def merged(self, client: Calls, since: str) -> Iterable[Merged]:
+        """List merged merge requests."""
+        params = {
             "state": "merged",
             "order_by": "updated_at",
             "sort": "desc",
             "updated_after": since,
         }
         for number in range(1, MOST_PAGES + 1):
-            found = calls.get("/merge_requests", **asked, per_page=PAGE, page=number)
-            yield from map(_merged_of, found)
-            if len(found) < PAGE:
+            payload = client.get("/merge_requests", **params, per_page=PAGE, page=number)
+            yield from map(_merged_of, payload)
+            if len(payload) < PAGE:
                 return
 
 
-def _merged_of(found: dict[str, Any]) -> Merged:
-    commits = {text_of(found, name) for name in ("merge_commit_sha", "squash_commit_sha", "sha")}
+def _merged_of(payload: dict[str, Any]) -> Merged:
+    commits = {text_of(payload, name) for name in ("merge_commit_sha", "squash_commit_sha", "sha")}
     return Merged(
-        name=f"!{found.get('iid')}",
-        title=text_of(found, "title"),
-        text=text_of(found, "description"),
-        url=text_of(found, "web_url"),
+        name=f"!{payload.get('iid')}",
+        title=text_of(payload, "title"),
+        text=text_of(payload, "description"),
+        url=text_of(payload, "web_url"),
         commits=frozenset(commits - {""}),
     )
 

@@ -1,4 +1,4 @@
-"""The page of a project's repositories."""
+"""The page that lists, adds and removes a project's repositories."""
 
 from typing import Any, ClassVar
 
@@ -23,23 +23,25 @@ class RepositoriesPage(FormPage, ProjectPage):
     form_class: ClassVar[type[forms.Form] | None] = RepositoryForm
 
     def context(self) -> dict[str, Any]:
-        """List them with how their forges answer."""
-        known = known_forges()
-        standing = list(self.project.repositories.standing())
+        """List the repositories with their connection status."""
+        providers = known_forges()
+        repositories = list(self.project.repositories.standing())
         return {
             **super().context(),
-            "repositories": [(each, known[each.forge].title) for each in standing],
-            "is_asking": any(not each.looked_at and not each.trouble for each in standing),
+            "repositories": [
+                (repository, providers[repository.forge].title) for repository in repositories
+            ],
+            "is_asking": any(
+                not repository.looked_at and not repository.trouble for repository in repositories
+            ),
             "may_manage": self.permissions.may(Permission.MANAGE_PROJECT),
         }
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Name it."""
-        named = name_repository(self.project, **fields, by=self.caller)
-        return f"{known_forges()[named.forge].title} is being asked for {named}."
+        repository = name_repository(self.project, **fields, by=self.caller)
+        return f"Added {repository}. Checking access to {known_forges()[repository.forge].title}."
 
     def back(self) -> str:
-        """Return this page."""
         return reverse("forges:repositories", args=[self.project.slug])
 
 
@@ -49,10 +51,9 @@ class ForgetRepository(RepositoriesPage):
     form_class = None
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Lead whoever signed in again on the way here to the page itself."""
+        """Redirect users who arrive here after signing in again."""
         return redirect(self.back())
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Forget it."""
         forget_repository(self.kwargs["pk"], by=self.caller)
-        return "The repository is no longer asked."
+        return "Repository removed."

@@ -1,4 +1,4 @@
-"""``manage.py notifier`` tells people and systems what happened."""
+"""``manage.py notifier``: deliver notifications and run the other integration jobs."""
 
 import logging
 import signal
@@ -14,14 +14,14 @@ from integrations.notifier import Notifier
 class Command(BaseCommand):
     """Runs until SIGTERM or SIGINT."""
 
-    help = "Tell people and systems what happened: by e-mail, Slack, Teams and signed webhooks."
+    help = "Deliver notifications by email, Slack, Teams and signed webhooks."
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        """Say what may be asked for."""
-        parser.add_argument("--once", action="store_true", help="send what is due, then end")
+        parser.add_argument(
+            "--once", action="store_true", help="send the messages that are due, then exit"
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Go round."""
         logging.basicConfig(stream=sys.stdout, format="%(levelname)s %(message)s")
         notifier = Notifier()
         if options["once"]:

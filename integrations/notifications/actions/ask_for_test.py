@@ -1,4 +1,4 @@
-"""Have a message sent that tells of nothing."""
+"""Queue a test message for a subscription."""
 
 from uuid import uuid4
 
@@ -17,11 +17,11 @@ from integrations.notifications.sending import TEST
 
 @transaction.atomic(durable=True)
 def ask_for_test(pk: int, *, by: User) -> Delivery:
-    """Send a test message within a second or two; the delivery says what came of it.
+    """Queue a test message for immediate delivery. The returned row records the outcome.
 
     Raises:
-        NotFound: there is none that ``by`` may see.
-        NotPermitted: ``by`` may not decide that.
+        NotFound: the subscription does not exist or is not visible to ``by``.
+        NotPermitted: ``by`` cannot manage the subscription.
         WrongMoment: the subscription has ended or is paused.
     """
     subscription = lock_subscription(pk, by=by)

@@ -1,4 +1,4 @@
-"""Tell a receiver of something else, or elsewhere."""
+"""Update a subscription's events or destination."""
 
 from typing import Any, Final
 
@@ -20,21 +20,24 @@ CHANGEABLE: Final = ("events", "pace", "address", "secret", "options", "environm
 
 @transaction.atomic(durable=True)
 def change_subscription(pk: int, changes: dict[str, Any], *, by: User) -> Subscription:
-    """Change what is named; the rest stays. What waits already leaves to where it now leads.
+    """Update the given fields. Queued messages go to the new destination.
 
     Raises:
-        NotFound: there is none that ``by`` may see.
-        NotPermitted: ``by`` may not decide that.
-        InvalidInput: a field does not fit, or cannot be changed.
-        WrongMoment: it has ended.
+        NotFound: the subscription does not exist or is not visible to ``by``.
+        NotPermitted: ``by`` cannot manage the subscription.
+        InvalidInput: a field is invalid or cannot be changed.
+        WrongMoment: the subscription has ended.
     """
     subscription = lock_subscription(pk, by=by)
     if unknown := changes.keys() - set(CHANGEABLE):
         raise InvalidInput.of(
-            min(unknown), f"Only {', '.join(CHANGEABLE)} can be changed; make another one."
+            min(unknown),
+            f"Only {', '.join(CHANGEABLE)} can be changed. Create a new subscription instead.",
         )
     if subscription.only_mine and changes.keys() - {"events", "pace"}:
-        raise InvalidInput.of("address", "What concerns you goes to your account's own address.")
+        raise InvalidInput.of(
+            "address", "Personal notifications always go to your account's email address."
+        )
     if changes.get("address") or not subscription.is_own_mail:
         require_to_tell(subscription.project, by)
     destination = (subscription.address, subscription.secret)
@@ -45,7 +48,7 @@ def change_subscription(pk: int, changes: dict[str, Any], *, by: User) -> Subscr
         ref = channel_named(subscription.channel).secret_ref(subscription)
         bind_secret(ref, field="secret", by=by)
         subscription.destination_set_by = by
-    subscription.not_before = None  # it may be what was wrong
+    subscription.not_before = None  # the change may fix the failure, so retry now
     subscription.save(update_fields=[*changes, "not_before", "destination_set_by"])
     record(
         NotificationEvent.CHANGED,

@@ -1,4 +1,4 @@
-"""A person chooses what they hear of their own things."""
+"""Save a user's personal notification preferences."""
 
 from collections.abc import Sequence
 
@@ -17,26 +17,28 @@ from integrations.notifications.wanted import check, in_words
 
 @transaction.atomic(durable=True)
 def choose(*, events: Sequence[str], pace: str, by: User) -> Subscription:
-    """Keep it. What is mandatory comes whatever one chooses.
+    """Save the preferences. Mandatory notifications are sent regardless.
 
     Raises:
-        NotPermitted: a machine has no mail.
-        InvalidInput: a field does not fit.
+        NotPermitted: ``by`` is a service account.
+        InvalidInput: a field is invalid.
     """
     if not by.is_person:
-        raise NotPermitted("Machines hear by webhooks.")
-    person = locked(by)
-    own = Subscription.objects.standing().filter(owner=person, only_mine=True, channel="email")
-    mine = own.first() or personal_subscription(person)
-    mine.events, mine.pace = list(events), pace
-    check(mine)
-    mine.save()
+        raise NotPermitted(
+            "Service accounts cannot receive personal notifications. Use a webhook instead."
+        )
+    user = locked(by)
+    existing = Subscription.objects.standing().filter(owner=user, only_mine=True, channel="email")
+    subscription = existing.first() or personal_subscription(user)
+    subscription.events, subscription.pace = list(events), pace
+    check(subscription)
+    subscription.save()
     record(
         NotificationEvent.CHANGED,
-        subject=mine,
+        subject=subscription,
         by=by,
-        private={"place": place_of(mine)},
-        what=in_words(mine),
+        private={"place": place_of(subscription)},
+        what=in_words(subscription),
         changed=["events", "pace"],
     )
-    return mine
+    return subscription

@@ -1,4 +1,4 @@
-"""Tell a receiver nothing any more."""
+"""End a subscription."""
 
 from django.db import transaction
 
@@ -11,16 +11,19 @@ from integrations.notifications.models import Subscription
 
 @transaction.atomic(durable=True)
 def end_subscription(pk: int, *, by: User) -> Subscription:
-    """End it; what waits to be sent there is dropped.
+    """End the subscription and drop its queued messages.
 
     Raises:
-        NotFound: there is none that ``by`` may see.
-        NotPermitted: ``by`` may not decide that.
-        InvalidInput: it is a person's own, which can be empty but not ended.
-        WrongMoment: it has ended already.
+        NotFound: the subscription does not exist or is not visible to ``by``.
+        NotPermitted: ``by`` cannot manage the subscription.
+        InvalidInput: it is a personal subscription, which can be emptied but not ended.
+        WrongMoment: the subscription has already ended.
     """
     subscription = lock_subscription(pk, by=by)
     if subscription.only_mine:
-        raise InvalidInput("Choose no events instead: an emergency reaches you all the same.")
-    end(subscription, why="Somebody ended it.", by=by)
+        raise InvalidInput(
+            "Personal notifications cannot be removed. Deselect all events instead; mandatory "
+            "notifications are still sent."
+        )
+    end(subscription, why="A user ended the subscription.", by=by)
     return subscription

@@ -1,4 +1,4 @@
-"""Send a message once more, under the id that it had."""
+"""Resend a message with its original ID."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -15,24 +15,24 @@ from integrations.notifications.pausing import require_not_paused
 
 @transaction.atomic(durable=True)
 def send_again(pk: int, *, by: User) -> Delivery:
-    """Let it leave at once, whatever became of it before. A receiver knows by its id that it has it already.
+    """Queue the delivery again, whatever its state. Recipients can deduplicate by its ID.
 
     Raises:
-        NotFound: there is none that ``by`` may see.
-        NotPermitted: ``by`` may not decide that.
+        NotFound: the delivery does not exist or is not visible to ``by``.
+        NotPermitted: ``by`` cannot manage the subscription.
         WrongMoment: the subscription has ended or is paused.
     """
-    found = Delivery.objects.filter(pk=pk).values_list("subscription", flat=True).first()
-    if found is None:
-        raise NotFound("There is no such delivery that you may see.")
-    subscription = lock_subscription(found, by=by)
+    subscription_id = Delivery.objects.filter(pk=pk).values_list("subscription", flat=True).first()
+    if subscription_id is None:
+        raise NotFound("The delivery does not exist, or you do not have permission to view it.")
+    subscription = lock_subscription(subscription_id, by=by)
     require_not_paused(subscription)
     delivery = Delivery.objects.select_for_update().get(pk=pk)
     if delivery.state == DeliveryState.WAITING and delivery.tries == 0:
-        raise WrongMoment("It waits to be sent for the first time.")
+        raise WrongMoment("Cannot resend this message because it has not been sent yet.")
     delivery.state, delivery.due_at = DeliveryState.WAITING, timezone.now()
     delivery.done_at, delivery.tries = None, 0
-    delivery.together = delivery.message_id  # by itself, also if it was part of a list
+    delivery.together = delivery.message_id  # send it alone, even if it was part of a digest
     delivery.save()
     subscription.not_before = None
     subscription.save(update_fields=["not_before"])

@@ -1,4 +1,4 @@
-"""Let somebody or something be told."""
+"""Create a subscription."""
 
 from collections.abc import Mapping, Sequence
 from typing import Final
@@ -16,11 +16,11 @@ from integrations.notifications.permissions import require_to_tell
 from integrations.notifications.wanted import channel_named, check, in_words
 
 MOST: Final = 100
-"""Subscriptions of one account."""
+"""The limit per account."""
 
 
 @transaction.atomic(durable=True)
-def subscribe(  # noqa: PLR0913 -- keyword-only, and each is a field of the form
+def subscribe(  # noqa: PLR0913 -- keyword-only form fields
     *,
     channel: str,
     events: Sequence[str],
@@ -32,16 +32,17 @@ def subscribe(  # noqa: PLR0913 -- keyword-only, and each is a field of the form
     environment: Environment | None = None,
     by: User,
 ) -> Subscription:
-    """Tell a receiver of everything of these kinds in a project, from the next event on.
+    """Subscribe a destination to future events of these types.
 
-    Mail to oneself needs no right but to see the project; everything else, the right to manage it.
+    Email to the user's own address requires only view access to the project. Other destinations
+    require ``manage_project``.
 
     Raises:
-        NotPermitted: ``by`` may not decide that.
-        InvalidInput: a field does not fit.
-        WrongMoment: the account has too many.
+        NotPermitted: ``by`` cannot add this destination.
+        InvalidInput: a field is invalid.
+        WrongMoment: the account has reached the subscription limit.
     """
-    wanted = Subscription(
+    subscription = Subscription(
         owner=by,
         channel=channel,
         address=address.strip(),
@@ -52,23 +53,25 @@ def subscribe(  # noqa: PLR0913 -- keyword-only, and each is a field of the form
         project=project,
         environment=environment,
     )
-    if channel == "email" and wanted.address.casefold() in {"", by.email.casefold()}:
-        wanted.address = ""
+    if channel == "email" and subscription.address.casefold() in {"", by.email.casefold()}:
+        subscription.address = ""
         if not by.email:
-            raise InvalidInput.of("address", "Your account has no e-mail address; give one.")
+            raise InvalidInput.of("address", "Your account has no email address. Enter one here.")
     else:
         require_to_tell(project, by)
-    check(wanted)
+    check(subscription)
     if Subscription.objects.standing().filter(owner=by).count() >= MOST:
-        raise WrongMoment(f"You have {MOST} subscriptions, and no more are kept. End one first.")
-    bind_secret(channel_named(channel).secret_ref(wanted), field="secret", by=by)
-    wanted.save(force_insert=True)
+        raise WrongMoment(
+            f"You have reached the limit of {MOST} subscriptions. End one before you add another."
+        )
+    bind_secret(channel_named(channel).secret_ref(subscription), field="secret", by=by)
+    subscription.save(force_insert=True)
     record(
         NotificationEvent.SUBSCRIBED,
-        subject=wanted,
+        subject=subscription,
         by=by,
-        private={"place": place_of(wanted)},
-        what=in_words(wanted),
+        private={"place": place_of(subscription)},
+        what=in_words(subscription),
         channel=channel,
     )
-    return wanted
+    return subscription

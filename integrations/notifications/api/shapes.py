@@ -1,4 +1,4 @@
-"""Subscriptions and deliveries in JSON."""
+"""Serializers for subscriptions and deliveries."""
 
 from typing import Any
 
@@ -11,17 +11,19 @@ from integrations.notifications.registry import known_channels, known_kinds
 
 
 class SubscriptionSerializer(serializers.Serializer[Any]):
-    """A receiver and what it is told of; never its secret."""
+    """A destination and the events it receives. The secret's value is never included."""
 
     id = serializers.IntegerField()
     channel = serializers.CharField()
-    place = serializers.SerializerMethodField(help_text="Where it leads, without secrets.")
-    secret = serializers.CharField(help_text="Name of its file.")
+    place = serializers.SerializerMethodField(
+        help_text="A description of the destination, without secrets."
+    )
+    secret = serializers.CharField(help_text="The name of the secret file.")
     events = serializers.ListField(child=serializers.CharField())
     options = serializers.DictField(child=serializers.CharField())
     pace = serializers.ChoiceField(Pace.choices)
     only_mine = serializers.BooleanField(
-        help_text="Whether it tells of what concerns its owner only."
+        help_text="Whether it covers only events that involve its owner."
     )
     owner = serializers.CharField(source="owner.username")
     project = serializers.CharField(source="project.slug", default=None, allow_null=True)
@@ -33,24 +35,21 @@ class SubscriptionSerializer(serializers.Serializer[Any]):
         allow_null=True,
         help_text="When the user who added it lost access. Nothing is sent until it is confirmed.",
     )
-    trouble = serializers.CharField(
-        help_text="Why the last call came to nothing; empty if it did not."
-    )
+    trouble = serializers.CharField(help_text="The error from the last failed delivery, if any.")
     confirmed_at = serializers.DateTimeField(
-        allow_null=True, help_text="When a message was last taken."
+        allow_null=True, help_text="When a message was last delivered."
     )
 
     def get_place(self, subscription: Subscription) -> str:
-        """Return it."""
         return str(place_of(subscription))
 
 
 class NewSubscriptionSerializer(StrictSerializer):
-    """Who is to be told, of what."""
+    """A new subscription."""
 
-    channel = Choice([(name, each.title) for name, each in known_channels().items()])
+    channel = Choice([(name, channel.title) for name, channel in known_channels().items()])
     events = serializers.ListField(
-        child=Choice([(name, each.title) for name, each in known_kinds().items()]),
+        child=Choice([(name, kind.title) for name, kind in known_kinds().items()]),
         min_length=1,
         max_length=100,
     )
@@ -58,29 +57,29 @@ class NewSubscriptionSerializer(StrictSerializer):
         max_length=LONGEST_ADDRESS,
         required=False,
         allow_blank=True,
-        help_text="For e-mail (yours if you leave it out) and webhooks.",
+        help_text="The email address (defaults to yours) or the webhook URL.",
     )
     secret = Text(
         max_length=100,
         required=False,
         allow_blank=True,
-        help_text="Name of a file in NOTIFICATION_SECRETS_DIR, never its content.",
+        help_text="The name of a file in NOTIFICATION_SECRETS_DIR, not its content.",
     )
     options = serializers.DictField(
         child=Text(max_length=1000),
         required=False,
-        help_text="Texts by name, for channels that take some: columns of ServiceNow.",
+        help_text="Channel-specific options, such as ServiceNow column values.",
     )
     pace = Choice(Pace.choices, required=False)
-    project = Text(max_length=63, required=False, help_text="Every project unless you name one.")
+    project = Text(max_length=63, required=False, help_text="Defaults to all projects.")
     environment = Text(max_length=63, required=False)
 
 
 class SubscriptionChangesSerializer(StrictSerializer):
-    """What is to be different."""
+    """The fields to update."""
 
     events = serializers.ListField(
-        child=Choice([(name, each.title) for name, each in known_kinds().items()]),
+        child=Choice([(name, kind.title) for name, kind in known_kinds().items()]),
         required=False,
         max_length=100,
     )
@@ -89,17 +88,19 @@ class SubscriptionChangesSerializer(StrictSerializer):
     options = serializers.DictField(
         child=Text(max_length=1000),
         required=False,
-        help_text="Texts by name, for channels that take some: columns of ServiceNow.",
+        help_text="Channel-specific options, such as ServiceNow column values.",
     )
     pace = Choice(Pace.choices, required=False)
 
 
 class DeliverySerializer(serializers.Serializer[Any]):
-    """One message to one receiver, and what came of it."""
+    """One message to one destination, and its outcome."""
 
     id = serializers.IntegerField()
     subscription = serializers.IntegerField(source="subscription_id")
-    message_id = serializers.CharField(help_text="The webhook-id; stays when it is sent again.")
+    message_id = serializers.CharField(
+        help_text="The `webhook-id` header. Unchanged when the message is resent."
+    )
     kind = serializers.CharField()
     subject = serializers.CharField()
     state = serializers.ChoiceField(DeliveryState.choices)
@@ -108,5 +109,5 @@ class DeliverySerializer(serializers.Serializer[Any]):
     done_at = serializers.DateTimeField(allow_null=True)
     tries = serializers.IntegerField()
     answer = serializers.CharField(
-        help_text="What the receiver said last, or why it did not leave."
+        help_text="The destination's last response, or why the message was not sent."
     )

@@ -1,4 +1,4 @@
-"""``subscriptions/`` and ``deliveries/``."""
+"""API endpoints for subscriptions and deliveries."""
 
 from typing import Any
 
@@ -26,7 +26,7 @@ from integrations.notifications.models import Delivery, DeliveryState, Subscript
 
 
 class SubscriptionFilter(filters.FilterSet):
-    """Which subscriptions."""
+    """Filters for the subscription list."""
 
     project = filters.CharFilter(field_name="project__slug")
 
@@ -36,7 +36,7 @@ class SubscriptionFilter(filters.FilterSet):
 
 
 class DeliveryFilter(filters.FilterSet):
-    """Which deliveries."""
+    """Filters for the delivery list."""
 
     state = filters.ChoiceFilter(choices=DeliveryState.choices)
 
@@ -54,19 +54,19 @@ class SubscriptionsView(Endpoint):
 
     @call(
         "notifications",
-        "List the subscriptions",
+        "List subscriptions",
         name="subscriptions_list",
         answer=SubscriptionSerializer(many=True),
     )
     def get(self, request: Request) -> Response:
-        """Yours, and those of the projects that you manage; ended ones too."""
+        """Returns your own and those of the projects you manage, including ended ones."""
         visible = Subscription.objects.visible_to(self.caller)
-        found = visible.select_related("owner", "project", "environment")
-        return self.listed(found, SubscriptionSerializer)
+        subscriptions = visible.select_related("owner", "project", "environment")
+        return self.listed(subscriptions, SubscriptionSerializer)
 
     @call(
         "notifications",
-        "Have somebody told",
+        "Create a subscription",
         name="subscriptions_create",
         body=NewSubscriptionSerializer,
         answer=SubscriptionSerializer,
@@ -74,15 +74,15 @@ class SubscriptionsView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
-        """E-mail to yourself needs no right; everything else needs ``manage_project`` there."""
+        """Requires ``manage_project``, except for email to your own address."""
         fields = self.body(NewSubscriptionSerializer)
         slug, name = fields.pop("project", None), fields.pop("environment", None)
         if name and not slug:
-            raise InvalidInput.of("environment", "Name its project as well.")
+            raise InvalidInput.of("environment", "Specify the environment's project as well.")
         project = self.project(slug) if slug else None
         environment = self.environment(slug, name) if slug and name else None
-        made = subscribe(**fields, project=project, environment=environment, by=self.caller)
-        return Response(SubscriptionSerializer(made).data, status=201)
+        subscription = subscribe(**fields, project=project, environment=environment, by=self.caller)
+        return Response(SubscriptionSerializer(subscription).data, status=201)
 
 
 class SubscriptionView(Endpoint):
@@ -92,26 +92,26 @@ class SubscriptionView(Endpoint):
 
     @call(
         "notifications",
-        "Read a subscription",
+        "Get a subscription",
         name="subscriptions_read",
         answer=SubscriptionSerializer,
     )
     def get(self, request: Request, pk: int) -> Response:
-        """With its last trouble."""
+        """Includes the last delivery error."""
         visible = Subscription.objects.visible_to(self.caller)
-        found = visible.select_related("owner", "project", "environment").filter(pk=pk)
-        return Response(SubscriptionSerializer(one(found, f"no subscription {pk}")).data)
+        subscriptions = visible.select_related("owner", "project", "environment").filter(pk=pk)
+        return Response(SubscriptionSerializer(one(subscriptions, f"no subscription {pk}")).data)
 
     @call(
         "notifications",
-        "Change a subscription",
+        "Update a subscription",
         name="subscriptions_change",
         body=SubscriptionChangesSerializer,
         answer=SubscriptionSerializer,
         scope=Scope.ADMIN,
     )
     def patch(self, request: Request, pk: int) -> Response:
-        """What is left out stays."""
+        """Omitted fields are unchanged."""
         changes = self.body(SubscriptionChangesSerializer, partial=True)
         return Response(
             SubscriptionSerializer(change_subscription(pk, changes, by=self.caller)).data
@@ -125,7 +125,7 @@ class SubscriptionView(Endpoint):
         scope=Scope.ADMIN,
     )
     def delete(self, request: Request, pk: int) -> Response:
-        """Nothing is sent there any more; its deliveries stay to be read."""
+        """No more messages are sent. The delivery history is kept."""
         end_subscription(pk, by=self.caller)
         return Response(status=204)
 
@@ -144,7 +144,7 @@ class TestView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """It leaves within a second or two; read the delivery to see what came of it."""
+        """The message is sent within seconds. Check the delivery for the outcome."""
         delivery = ask_for_test(pk, by=self.caller)
         return Response(DeliverySerializer(delivery).data, status=202)
 
@@ -172,12 +172,12 @@ class DeliveriesView(Endpoint):
 
     @call(
         "notifications",
-        "List what was sent",
+        "List deliveries",
         name="deliveries_list",
         answer=DeliverySerializer(many=True),
     )
     def get(self, request: Request) -> Response:
-        """Of the subscriptions that you may see, newest first."""
+        """Returns the deliveries of the subscriptions you can view, newest first."""
         visible: Any = Subscription.objects.visible_to(self.caller).values("pk")
         return self.listed(Delivery.objects.filter(subscription__in=visible), DeliverySerializer)
 
@@ -189,12 +189,12 @@ class SendAgainView(Endpoint):
 
     @call(
         "notifications",
-        "Send a message again",
+        "Resend a message",
         name="deliveries_send_again",
         answer=DeliverySerializer,
         status=202,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Under the id that it had, so that a receiver takes it once."""
+        """Uses the original message ID, so that the recipient can deduplicate it."""
         return Response(DeliverySerializer(send_again(pk, by=self.caller)).data, status=202)

@@ -1,1 +1,1 @@
-"""Each file has a ``CHANNEL``, one way to people; see ``notifications.channel``."""
+"""Notification channels. Each module defines ``CHANNEL``."""

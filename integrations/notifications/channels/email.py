@@ -1,4 +1,4 @@
-"""E-mail: plain text and a small page of HTML, threaded by what it is about."""
+"""Email notifications in plain text and HTML, threaded by subject."""
 
 import smtplib
 from collections.abc import Sequence
@@ -20,68 +20,74 @@ from integrations.notifications.message import Message, one_line, page
 from integrations.notifications.models import Subscription
 
 _PERMANENT: Final = 500
-"""Replies of SMTP from here on are final (RFC 5321, 4.2.1)."""
+"""SMTP reply codes from 500 are permanent failures (RFC 5321, 4.2.1)."""
 
 
 class Email(Channel):
-    """To a person's own address, or to a list that somebody who manages the project named."""
+    """Sends to a user's own address, or to one that a project admin configured."""
 
     name = "email"
-    title = "E-mail"
-    help = "Leave the address empty for your own."
+    title = "Email"
+    help = "Leave the address empty to use your own."
     position = 10
     needs = ()
     takes = ("address",)
 
-    def check(self, wanted: Subscription) -> None:
-        """One address."""
-        super().check(wanted)
-        if wanted.address:
+    def check(self, subscription: Subscription) -> None:
+        """Check that the address is a single valid email address."""
+        super().check(subscription)
+        if subscription.address:
             try:
-                validate_email(wanted.address)
+                validate_email(subscription.address)
             except ValidationError as error:
-                raise InvalidInput.of("address", "This is no e-mail address.") from error
+                raise InvalidInput.of("address", "Enter a valid email address.") from error
 
-    def place(self, to: Subscription) -> str:
-        """A list by its address, a person by their name."""
-        return to.address or f"{to.owner.display_name} by e-mail"
+    def place(self, subscription: Subscription) -> str:
+        """Return the configured address, or the owner's name."""
+        return subscription.address or f"{subscription.owner.display_name} (email)"
 
-    def send(self, to: Subscription, messages: Sequence[Message], *, joined_id: str) -> str:
-        """Hand it to the mail server."""
-        address = to.address or to.owner.email
+    def send(
+        self, subscription: Subscription, messages: Sequence[Message], *, joined_id: str
+    ) -> str:
+        """Submit the message to the mail server."""
+        address = subscription.address or subscription.owner.email
         if not address:
-            raise Refused("The account has no e-mail address.")
+            raise Refused("The account has no email address.")
         mail = self._mail(address, messages, joined_id)
         try:
             mail.send()
         except smtplib.SMTPRecipientsRefused as error:
-            code, said = next(iter(error.recipients.values()))
-            self._refuse(code, said)
+            code, reply = next(iter(error.recipients.values()))
+            self._refuse(code, reply)
         except smtplib.SMTPResponseException as error:
             self._refuse(error.smtp_code, error.smtp_error)
         except (OSError, smtplib.SMTPException) as error:
-            raise MailServerAway(f"The mail server does not answer: {error}.") from error
-        return "The mail server took it."
+            raise MailServerAway(f"Cannot reach the mail server: {error}.") from error
+        return "Accepted by the mail server."
 
-    def _refuse(self, code: int, said: bytes | str) -> None:
-        text = said.decode(errors="replace") if isinstance(said, bytes) else said
-        sentence = f"The mail server answered {code}: {one_line(text)[:200]}"
-        raise Refused(sentence) if code >= _PERMANENT else Away(sentence)
+    def _refuse(self, code: int, reply: bytes | str) -> None:
+        text = reply.decode(errors="replace") if isinstance(reply, bytes) else reply
+        message = f"The mail server returned {code}: {one_line(text)[:200]}"
+        raise Refused(message) if code >= _PERMANENT else Away(message)
 
     def _mail(
         self, address: str, messages: Sequence[Message], joined_id: str
     ) -> EmailMultiAlternatives:
         host = urlsplit(settings.PUBLIC_URL).hostname or "gatehouse"
-        choices = page(reverse("notifications:mine"))
-        context = {"messages": messages, "title": joined_title(messages), "choices_url": choices}
+        preferences_url = page(reverse("notifications:mine"))
+        context = {
+            "messages": messages,
+            "title": joined_title(messages),
+            "choices_url": preferences_url,
+        }
         headers = {
             "Message-ID": f"<{joined_id}@{host}>",
             "Auto-Submitted": "auto-generated",
             "List-Id": f"Gatehouse <notifications.{host}>",
-            "List-Unsubscribe": f"<{choices}>",
+            "List-Unsubscribe": f"<{preferences_url}>",
         }
-        if len({each.thread for each in messages}) == 1 and messages[0].thread:
-            # Nobody has ever sent this one; mail programs thread by it all the same.
+        if len({message.thread for message in messages}) == 1 and messages[0].thread:
+            # No message has this ID, but mail clients still group by it.
             headers["References"] = headers["In-Reply-To"] = f"<{messages[0].thread}@{host}>"
         mail = EmailMultiAlternatives(
             subject=one_line(joined_title(messages)),
@@ -97,12 +103,12 @@ class Email(Channel):
 
 
 class MailServerAway(Away):
-    """No mail leaves now, whoever it is for."""
+    """The mail server is unreachable, which affects all recipients."""
 
 
 def _sender() -> str:
-    given = settings.DEFAULT_FROM_EMAIL
-    return given if "<" in given else formataddr(("Gatehouse", given))
+    configured = settings.DEFAULT_FROM_EMAIL
+    return configured if "<" in configured else formataddr(("Gatehouse", configured))
 
 
 CHANNEL: Final = Email()

@@ -1,7 +1,8 @@
-"""GitHub commit statuses: pull requests show how the change request with their commit stands.
+"""GitHub commit statuses, which show a change request's state on pull requests.
 
-docs.github.com, "REST API endpoints for commit statuses": any token that may write statuses, on every plan; a
-status of the same context replaces the one before. 422 says that the repository has no such commit.
+Source: docs.github.com, "REST API endpoints for commit statuses". They work on every plan with any
+token that can write statuses. A new status replaces the previous one with the same context. HTTP
+422 means that the commit is not in the repository.
 """
 
 from collections.abc import Collection, Sequence
@@ -28,76 +29,82 @@ _STATES: Final = {
 
 
 class GitHubStatus(Channel):
-    """One line a commit and environment: ``gatehouse/production``."""
+    """Writes one status per commit and environment, such as ``gatehouse/production``."""
 
     name = "github"
     title = "GitHub commit status"
     help = (
-        "Give the repository's address in the API, https://api.github.com/repos/OWNER/NAME, and the name of "
-        "the file with a token that may write commit statuses."
+        "Enter the repository's API URL (https://api.github.com/repos/OWNER/NAME) and the name "
+        "of a secret file with a token that can write commit statuses."
     )
     position = 45
     needs = ("address", "secret")
     joins = False
 
-    def check(self, wanted: Subscription) -> None:
-        """A repository."""
-        super().check(wanted)
+    def check(self, subscription: Subscription) -> None:
+        """Check that the address is an allowed repository API URL."""
+        super().check(subscription)
         try:
-            check_url(wanted.address)
+            check_url(subscription.address)
         except OutgoingRefused as error:
             raise InvalidInput.of("address", error.sentence) from error
-        if "/repos/" not in wanted.address:
+        if "/repos/" not in subscription.address:
             raise InvalidInput.of("address", self.help)
 
-    def place(self, to: Subscription) -> str:
-        """The repository."""
-        return f"GitHub {to.address.rpartition('/repos/')[2]}"
+    def place(self, subscription: Subscription) -> str:
+        """Return the repository name."""
+        return f"GitHub {subscription.address.rpartition('/repos/')[2]}"
 
-    def send(self, to: Subscription, messages: Sequence[Message], *, joined_id: str) -> str:
-        """Tell of the change request; a test only looks whether the repository is there."""
+    def send(
+        self, subscription: Subscription, messages: Sequence[Message], *, joined_id: str
+    ) -> str:
+        """Publish the change request's state. A test message only checks repository access."""
         (message,) = messages
         number = message.thread.removeprefix("CR-")
         if not number.isdecimal():
-            ask_github(to, "", final=())
-            return "GitHub knows the repository."
+            ask_github(subscription, "", final=())
+            return "The GitHub repository is accessible."
         related = ChangeRequest.objects.select_related("environment", "release")
-        return self.tell(to, related.get(pk=int(number)))
+        return self.tell(subscription, related.get(pk=int(number)))
 
-    def tell(self, to: Subscription, request: ChangeRequest) -> str:
-        """Write to each commit that the release has from there."""
+    def tell(self, subscription: Subscription, request: ChangeRequest) -> str:
+        """Write to each of the release's commits that is in this repository."""
         versions = request.release.artifact_versions.exclude(commit="")
         written = []
         for commit in sorted(set(versions.values_list("commit", flat=True))):
             try:
-                self.write(to, request, commit)
+                self.write(subscription, request, commit)
             except Refused:
-                continue  # of another repository
+                continue  # the commit belongs to another repository
             written.append(commit[:12])
-        return f"Written to {', '.join(written)}." if written else "No commit of it is there."
+        return (
+            f"Updated commits {', '.join(written)}."
+            if written
+            else "The release has no commits in this repository."
+        )
 
-    def write(self, to: Subscription, request: ChangeRequest, commit: str) -> None:
+    def write(self, subscription: Subscription, request: ChangeRequest, commit: str) -> None:
         """Write the status of one commit."""
-        ask_github(to, f"/statuses/{commit}", status_of(request))
+        ask_github(subscription, f"/statuses/{commit}", status_of(request))
 
 
 def ask_github(
-    to: Subscription, path: str, body: Any = b"", *, final: Collection[int] = (404, 422)
+    subscription: Subscription, path: str, body: Any = b"", *, final: Collection[int] = (404, 422)
 ) -> Answer:
-    """Post the body below the repository's address; without one, read what is there."""
-    token = load_secret(CHANNEL.secret_ref(to))
-    url, method = f"{to.address.rstrip('/')}{path}", "POST" if body else "GET"
+    """POST the body to a path under the repository's API URL, or GET it if there is no body."""
+    token = load_secret(CHANNEL.secret_ref(subscription))
+    url, method = f"{subscription.address.rstrip('/')}{path}", "POST" if body else "GET"
     return call(url, body, github.api_headers(token), method=method, final=final, hidden=[token])
 
 
 def status_of(request: ChangeRequest) -> dict[str, str]:
-    """Return the status."""
+    """Return the commit status payload for a change request."""
     state = ChangeRequestState(request.state)
-    said = f"{request.label}: {held_up_by(request) or state.label}"
+    description = f"{request.label}: {held_up_by(request) or state.label}"
     return {
         "state": _STATES.get(state) or ("failure" if state in STUCK else "pending"),
         "target_url": page(address_of(request.number)),
-        "description": shortened(said, _LONGEST),
+        "description": shortened(description, _LONGEST),
         "context": f"gatehouse/{request.environment.name}",
     }
 

@@ -1,8 +1,9 @@
-"""GitHub deployments: a repository's environments and pull requests show what was put where.
+"""GitHub deployments, which show deployed changes on environments and pull requests.
 
-docs.github.com, "REST API endpoints for deployments" and "… for deployment statuses". Without ``auto_merge``
-and ``required_contexts`` GitHub merges the default branch, or answers 409. Other tools act on a new
-deployment, so none is made before the change has been carried out.
+Sources: docs.github.com, "REST API endpoints for deployments" and "… for deployment statuses".
+Unless ``auto_merge`` and ``required_contexts`` are set, GitHub merges the default branch or returns
+409. Other tools react to new deployments, so one is created only after the change has been
+deployed.
 """
 
 from typing import Final
@@ -27,49 +28,65 @@ _STATES: Final[dict[str, str]] = {
 
 
 class GitHubDeployment(GitHubStatus):
-    """One deployment for each change request and commit, found again by its task: ``gatehouse:CR-12``."""
+    """Creates one deployment per change request and commit, with a task like ``gatehouse:CR-12``."""
 
     name = "github-deployment"
     title = "GitHub deployment"
     help = (
-        "Give the repository's address in the API, https://api.github.com/repos/OWNER/NAME, and the name of "
-        "the file with a token that may write deployments."
+        "Enter the repository's API URL (https://api.github.com/repos/OWNER/NAME) and the name "
+        "of a secret file with a token that can write deployments."
     )
     position = 46
 
-    def tell(self, to: Subscription, request: ChangeRequest) -> str:
-        """Say how it ended, once it has."""
-        return super().tell(to, request) if request.state in _STATES else "Nothing was carried out."
+    def tell(self, subscription: Subscription, request: ChangeRequest) -> str:
+        """Publish the result once the deployment has finished."""
+        return (
+            super().tell(subscription, request)
+            if request.state in _STATES
+            else "Skipped because no deployment has finished."
+        )
 
-    def write(self, to: Subscription, request: ChangeRequest, commit: str) -> None:
+    def write(self, subscription: Subscription, request: ChangeRequest, commit: str) -> None:
         """Add the status to the commit's deployment."""
         status = {
             "state": _STATES[request.state],
             "log_url": page(address_of(request.number)),
             "description": f"{request.label}: {request.get_state_display()}",
         }
-        ask_github(to, f"/deployments/{_deployment(to, request, commit)}/statuses", status)
+        ask_github(
+            subscription,
+            f"/deployments/{_deployment(subscription, request, commit)}/statuses",
+            status,
+        )
 
 
-def _deployment(to: Subscription, request: ChangeRequest, commit: str) -> int:
-    """Return its id; it is made unless an earlier try has made it."""
-    named = {
+def _deployment(subscription: Subscription, request: ChangeRequest, commit: str) -> int:
+    """Return the GitHub deployment's ID, creating it unless an earlier attempt did."""
+    identity = {
         "ref": commit,
         "task": f"gatehouse:{request.label}",
         "environment": request.environment.name,
     }
-    wanted = {
-        **named,
+    payload = {
+        **identity,
         "auto_merge": False,
         "required_contexts": [],
         "production_environment": request.environment.tier == Tier.PRODUCTION,
         "payload": {"gatehouse": request.label},
     }
-    there = document(ask_github(to, f"/deployments?{urlencode(named)}", final=()))
+    existing = document(ask_github(subscription, f"/deployments?{urlencode(identity)}", final=()))
     try:
-        return int((there[0] if there else document(ask_github(to, "/deployments", wanted)))["id"])
+        return int(
+            (
+                existing[0]
+                if existing
+                else document(ask_github(subscription, "/deployments", payload))
+            )["id"]
+        )
     except (LookupError, TypeError, ValueError) as error:
-        raise Away("It answered with no deployment. Is that the address of its API?") from error
+        raise Away(
+            "The response does not contain a deployment. Check that the URL points to the GitHub API."
+        ) from error
 
 
 CHANNEL: Final = GitHubDeployment()

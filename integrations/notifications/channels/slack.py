@@ -1,6 +1,7 @@
-"""Slack's incoming webhooks: one secret address for one channel. Mattermost takes the same.
+"""Slack incoming webhooks, which Mattermost also supports.
 
-Limits: github.com/slackapi/python-slack-sdk, ``slack_sdk/models/blocks``. A click in Slack never signs.
+Limits are from ``slack_sdk/models/blocks`` in github.com/slackapi/python-slack-sdk. Buttons only
+link to Gatehouse; they never approve.
 """
 
 from collections.abc import Sequence
@@ -13,46 +14,48 @@ from integrations.notifications.message import Message, shortened
 from integrations.notifications.models import Subscription
 
 _MOST_LISTED: Final = 40
-"""A message has 50 blocks at most."""
+"""Slack allows at most 50 blocks per message."""
 _LONGEST: Final = 2900
 _LONGEST_FIELD: Final = 1900
 
 
 class Slack(Channel):
-    """The address is the secret, so it is a file."""
+    """The webhook URL is a secret, so it is read from a file."""
 
     name = "slack"
     title = "Slack"
     help = (
-        "In Slack, add an incoming webhook to the channel. Its address is a secret: the operator puts it "
-        "into a file, and you name the file."
+        "Add an incoming webhook to the Slack channel. Ask your operator to store its URL in a "
+        "secret file, then enter the file name here."
     )
     position = 20
     needs = ("secret",)
 
-    def place(self, to: Subscription) -> str:
-        """The name of the file says which channel it is."""
-        return f"Slack ({to.secret})"
+    def place(self, subscription: Subscription) -> str:
+        """Identify the Slack channel by the secret's name."""
+        return f"Slack ({subscription.secret})"
 
-    def send(self, to: Subscription, messages: Sequence[Message], *, joined_id: str) -> str:
-        """POST it."""
-        address = load_secret(self.secret_ref(to))
+    def send(
+        self, subscription: Subscription, messages: Sequence[Message], *, joined_id: str
+    ) -> str:
+        """Post the message to the webhook."""
+        webhook_url = load_secret(self.secret_ref(subscription))
         # https://api.slack.com/messaging/webhooks#handling_errors: 404 channel_not_found or no_service, 410
         # channel_is_archived; 403 is an administrator's decision that may change.
         gone = (HTTPStatus.NOT_FOUND, HTTPStatus.GONE)
-        call(address, body_of(messages), gone=gone, hidden=[address])
-        return "Slack took it."
+        call(webhook_url, body_of(messages), gone=gone, hidden=[webhook_url])
+        return "Accepted by Slack."
 
 
 def body_of(messages: Sequence[Message]) -> dict[str, Any]:
-    """Return the message; ``text`` is what notifications and screen readers use."""
+    """Return the payload. ``text`` is the fallback for notifications and screen readers."""
     title = escaped(joined_title(messages))
     blocks = _whole(messages[0]) if len(messages) == 1 else _list(messages)
     return {"text": title, "blocks": blocks, "unfurl_links": False, "unfurl_media": False}
 
 
 def escaped(text: str) -> str:
-    """Return it so that it rings nobody: Slack reads ``<!channel>`` and ``<url|text>``."""
+    """Escape the text so that Slack does not interpret ``<!channel>`` or ``<url|text>``."""
     return text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
 
 
@@ -77,8 +80,10 @@ def _whole(message: Message) -> list[dict[str, Any]]:
 
 def _list(messages: Sequence[Message]) -> list[dict[str, Any]]:
     lines = [
-        _section(f"<{each.url}|{escaped(each.title)}>\n{escaped(shortened(each.text, 300))}")
-        for each in messages[:_MOST_LISTED]
+        _section(
+            f"<{message.url}|{escaped(message.title)}>\n{escaped(shortened(message.text, 300))}"
+        )
+        for message in messages[:_MOST_LISTED]
     ]
     more = len(messages) - _MOST_LISTED
     return [*lines, _section(f"And {more} more.")] if more > 0 else lines

@@ -1,6 +1,6 @@
-"""Microsoft Teams by a workflow ("Send webhook alerts to a channel"), which takes an Adaptive Card.
+"""Microsoft Teams Adaptive Cards, sent to a "Send webhook alerts to a channel" workflow.
 
-People's text is in text runs: unlike text blocks and facts these read no Markdown
+User text goes in text runs, which unlike text blocks and facts do not render Markdown
 (https://adaptivecards.io/explorer/TextRun.html).
 """
 
@@ -14,38 +14,41 @@ from integrations.notifications.message import Message, shortened
 from integrations.notifications.models import Subscription
 
 _MOST_LISTED: Final = 40
-"""A message has 28 KB at most."""
+"""Teams limits messages to 28 KB."""
 
 
 class Teams(Channel):
-    """The address is the secret, so it is a file."""
+    """The workflow URL is a secret, so it is read from a file."""
 
     name = "teams"
     title = "Microsoft Teams"
     help = (
-        "In Teams: the channel's menu, Workflows, Send webhook alerts to a channel. The operator puts the "
-        "address into a file, and you name the file. The workflow is a person's and ends with their account."
+        "In the Teams channel's menu, select Workflows, then Send webhook alerts to a channel. "
+        "Ask your operator to store the URL in a secret file, then enter the file name here. The "
+        "workflow stops if its owner's account is removed."
     )
     position = 30
     needs = ("secret",)
 
-    def place(self, to: Subscription) -> str:
-        """The name of the file says which channel it is."""
-        return f"Teams ({to.secret})"
+    def place(self, subscription: Subscription) -> str:
+        """Identify the Teams channel by the secret's name."""
+        return f"Teams ({subscription.secret})"
 
-    def send(self, to: Subscription, messages: Sequence[Message], *, joined_id: str) -> str:
-        """POST it."""
-        address = load_secret(self.secret_ref(to))
-        if (urlsplit(address).hostname or "").endswith(".webhook.office.com"):
+    def send(
+        self, subscription: Subscription, messages: Sequence[Message], *, joined_id: str
+    ) -> str:
+        """Post the card to the workflow."""
+        webhook_url = load_secret(self.secret_ref(subscription))
+        if (urlsplit(webhook_url).hostname or "").endswith(".webhook.office.com"):
             raise Refused(
-                "This is the address of a connector, and Microsoft has ended those. Make a workflow."
+                "This is an Office 365 connector URL, which Microsoft has retired. Create a workflow instead."
             )
-        call(address, body_of(messages), hidden=[address])
-        return "Teams began its workflow. Whether the message arrived, only the channel shows."
+        call(webhook_url, body_of(messages), hidden=[webhook_url])
+        return "Teams started the workflow. Check the channel to confirm that the message arrived."
 
 
 def body_of(messages: Sequence[Message]) -> dict[str, Any]:
-    """Return the card in the envelope that the workflow reads."""
+    """Return the card in the envelope that the workflow expects."""
     body = _whole(messages[0]) if len(messages) == 1 else _list(messages)
     first = messages[0]
     card: dict[str, Any] = {
@@ -77,12 +80,12 @@ def _list(messages: Sequence[Message]) -> list[dict[str, Any]]:
             "inlines": [
                 {
                     "type": "TextRun",
-                    "text": each.title,
-                    "selectAction": {"type": "Action.OpenUrl", "url": each.url},
+                    "text": message.title,
+                    "selectAction": {"type": "Action.OpenUrl", "url": message.url},
                 }
             ],
         }
-        for each in messages[:_MOST_LISTED]
+        for message in messages[:_MOST_LISTED]
     ]
     more = len(messages) - _MOST_LISTED
     return [*lines, _runs(f"And {more} more.")] if more > 0 else lines
@@ -96,8 +99,8 @@ def _fact(name: str, value: str) -> dict[str, Any]:
     return {"type": "RichTextBlock", "inlines": runs, "spacing": "Small"}
 
 
-def _runs(text: str, **look: str) -> dict[str, Any]:
-    return {"type": "RichTextBlock", "inlines": [{"type": "TextRun", "text": text, **look}]}
+def _runs(text: str, **style: str) -> dict[str, Any]:
+    return {"type": "RichTextBlock", "inlines": [{"type": "TextRun", "text": text, **style}]}
 
 
 CHANNEL: Final = Teams()

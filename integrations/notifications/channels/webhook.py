@@ -1,7 +1,8 @@
-"""Signed webhooks: Standard Webhooks around a CloudEvent that holds a CDEvent.
+"""Signed webhooks: a CDEvent in a CloudEvent, signed according to Standard Webhooks.
 
-CloudEvents 1.0 in HTTP's binary mode, CDEvents' form for events of one's own (``custom/schema.json`` in
-github.com/cdevents/spec): the type is ``dev.cdeventsx.gatehouse-<subject>.<verb>.0.1.0``.
+Uses CloudEvents 1.0 in HTTP binary mode and the CDEvents custom event format
+(``custom/schema.json`` in github.com/cdevents/spec). The type is
+``dev.cdeventsx.gatehouse-<subject>.<verb>.0.1.0``.
 """
 
 from collections.abc import Sequence
@@ -24,38 +25,40 @@ CDEVENTS: Final = "0.5.0"
 
 
 class Webhook(Channel):
-    """One POST for each message, under an id that stays when it is sent again."""
+    """Sends one POST per message, with an ID that stays the same on retries."""
 
     name = "webhook"
     title = "Signed webhook"
     help = (
-        "Give your https address, and the name of the file with the secret that signs. It is written as "
-        "whsec_ and base64, and the operator mounts it."
+        "Enter your HTTPS URL and the name of the mounted file with the signing secret. The "
+        "secret's format is whsec_ followed by base64."
     )
     position = 40
     needs = ("address", "secret")
     joins = False
 
-    def check(self, wanted: Subscription) -> None:
-        """An address that may be called."""
-        super().check(wanted)
+    def check(self, subscription: Subscription) -> None:
+        """Check that the outbound guard allows the URL."""
+        super().check(subscription)
         try:
-            check_url(wanted.address)
+            check_url(subscription.address)
         except OutgoingRefused as error:
             raise InvalidInput.of("address", error.sentence) from error
 
-    def place(self, to: Subscription) -> str:
-        """The host: what follows may be a secret."""
-        return urlsplit(to.address).hostname or ""
+    def place(self, subscription: Subscription) -> str:
+        """Return only the host, because the path may contain a secret."""
+        return urlsplit(subscription.address).hostname or ""
 
-    def send(self, to: Subscription, messages: Sequence[Message], *, joined_id: str) -> str:
-        """POST it."""
+    def send(
+        self, subscription: Subscription, messages: Sequence[Message], *, joined_id: str
+    ) -> str:
+        """Sign and post the event."""
         (message,) = messages
         event = event_of(message)
         body = orjson.dumps(event)
-        text = load_secret(self.secret_ref(to))
+        raw_secret = load_secret(self.secret_ref(subscription))
         try:
-            secret = signing_key(text, to.secret)
+            secret = signing_key(raw_secret, subscription.secret)
         except SecretUnreadable as error:
             raise Away(str(error)) from error
         timestamp = str(int(timezone.now().timestamp()))
@@ -71,12 +74,12 @@ class Webhook(Channel):
             "ce-subject": event["subject"]["id"],
             "ce-time": context["timestamp"],
         }
-        answer = call(to.address, body, headers, hidden=[text])
-        return f"It answered {answer.status}."
+        response = call(subscription.address, body, headers, hidden=[raw_secret])
+        return f"Accepted with HTTP {response.status}."
 
 
 def event_of(message: Message) -> dict[str, Any]:
-    """Return the CDEvent; it names no people."""
+    """Return the CDEvent, which contains no personal data."""
     subject = f"gatehouse-{message.machine.get('subject', 'message')}"
     verb = message.machine.get("verb", message.kind)
     source = page(f"/projects/{message.project}" if message.project else "/")

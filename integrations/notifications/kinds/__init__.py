@@ -1,1 +1,1 @@
-"""Each file has a ``KIND``, which says everything about one kind of message; see ``notifications.kind``."""
+"""Notification types. Each module defines ``KIND``."""

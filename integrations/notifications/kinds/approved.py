@@ -1,4 +1,4 @@
-"""Everybody has signed."""
+"""Notification: a change request is approved."""
 
 from typing import Final
 
@@ -9,23 +9,24 @@ from releases.models import ChangeRequest
 
 
 class Approved(AboutRequest):
-    """It goes on by itself from here."""
+    """Sent when all approval rules are met."""
 
     name = "approved"
-    title = "A change request is approved"
+    title = "Change request approved"
     position = 40
     events = (ReleaseEvent.ALL_RULES_MET,)
     verb = "approved"
 
     def headline(self, request: ChangeRequest) -> str:
-        """Say for where."""
         return f"is approved for {request.environment.name}"
 
-    def sentence(self, occasion: Occasion, request: ChangeRequest) -> str:
-        """Say when it begins."""
+    def sentence(self, context: Occasion, request: ChangeRequest) -> str:
         reasons = [str(reason) for reason in request.held_by]
         return " ".join(
-            ["Every approval rule is met.", *(reasons or ["It begins as soon as it may."])]
+            [
+                "All approval rules are met.",
+                *(reasons or ["Deployment starts as soon as it is cleared."]),
+            ]
         )
 
 

@@ -1,4 +1,4 @@
-"""Somebody has a question on a change request, or wants something changed before they sign."""
+"""Notification: a user asks a question or requests changes on a change request."""
 
 from collections.abc import Collection
 from typing import Final
@@ -11,47 +11,47 @@ from releases.models import ChangeRequest, Comment
 
 
 class Asked(AboutRequest):
-    """To whom the question is for; changes, to whoever asked for the change."""
+    """A question goes to its addressee; a request for changes goes to the requester."""
 
     name = "asked"
-    title = "Somebody asks you something on a change request"
+    title = "Question or requested changes on a change request"
     position = 15
     events = (ReleaseEvent.ASKED, ReleaseEvent.CHANGES_ASKED)
     tells_of_an_act = True
     verb = "asked"
-    action = "Answer"
+    action = "Reply"
 
-    def concerns(self, occasion: Occasion) -> Collection[int]:
-        """Return the person, or everybody with the role there."""
-        said = _comment(occasion)
-        if said is None or occasion.request is None:
+    def concerns(self, context: Occasion) -> Collection[int]:
+        """Notify the addressed user, all members with the addressed role, or the requester."""
+        comment = _comment(context)
+        if comment is None or context.request is None:
             return ()
-        if said.person_id:
-            return {said.person_id}
-        if said.role_id is None:
-            return whose(occasion.request)
-        role = {"role": said.role_id, "project": occasion.request.project_id, "ended_at": None}
-        own = User.objects.filter(**{f"memberships__{name}": value for name, value in role.items()})
-        team = {f"teams__memberships__{name}": value for name, value in role.items()}
-        return {each.pk for each in own.union(User.objects.filter(**team))}
+        if comment.person_id:
+            return {comment.person_id}
+        if comment.role_id is None:
+            return whose(context.request)
+        role = {"role": comment.role_id, "project": context.request.project_id, "ended_at": None}
+        direct_members = User.objects.filter(
+            **{f"memberships__{name}": value for name, value in role.items()}
+        )
+        team_lookup = {f"teams__memberships__{name}": value for name, value in role.items()}
+        return {user.pk for user in direct_members.union(User.objects.filter(**team_lookup))}
 
-    def still_holds(self, occasion: Occasion, person: int | None) -> bool:
-        """Until somebody has answered."""
-        said = _comment(occasion)
-        return said is not None and said.waits
+    def still_holds(self, context: Occasion, user_id: int | None) -> bool:
+        """Relevant until the comment is answered."""
+        comment = _comment(context)
+        return comment is not None and comment.waits
 
     def headline(self, request: ChangeRequest) -> str:
-        """Say that an answer is awaited."""
-        return "waits for your answer"
+        return "needs your reply"
 
-    def sentence(self, occasion: Occasion, request: ChangeRequest) -> str:
-        """Repeat what was asked."""
-        who = occasion.words.get("actor", "Somebody")
-        return f"{who}: {occasion.words.get('text', '')}"
+    def sentence(self, context: Occasion, request: ChangeRequest) -> str:
+        author = context.words.get("actor", "A user")
+        return f"{author}: {context.words.get('text', '')}"
 
 
-def _comment(occasion: Occasion) -> Comment | None:
-    return Comment.objects.filter(pk=occasion.data.get("comment", 0)).first()
+def _comment(context: Occasion) -> Comment | None:
+    return Comment.objects.filter(pk=context.data.get("comment", 0)).first()
 
 
 KIND: Final = Asked()

@@ -1,4 +1,4 @@
-"""A gate does not let a change request through."""
+"""Notification: a gate blocks a change request."""
 
 from datetime import datetime, timedelta
 from typing import Final
@@ -10,41 +10,39 @@ from releases.models import ChangeRequest
 from releases.states import ChangeRequestState
 
 PATIENCE: Final = timedelta(minutes=1)
-"""Pipelines often ask first and upload their reports after it."""
+"""Pipelines often submit the request before they upload its reports."""
 _NAMED: Final = 3
 
 
 class Blocked(AboutRequest):
-    """Told once a day at most: every report that arrives may block it for another reason."""
+    """Sent at most once a day, because each new report can block the request again."""
 
     name = "blocked"
-    title = "A change request is blocked"
+    title = "Change request blocked"
     position = 30
     events = (ReleaseEvent.BLOCKED,)
     verb = "blocked"
-    action = "See what is missing"
+    action = "View failed checks"
 
-    def due_at(self, occasion: Occasion) -> datetime:
-        """Not at once: it may pass in a moment."""
-        return occasion.event.recorded_at + PATIENCE
+    def due_at(self, context: Occasion) -> datetime:
+        """Delay the message, because the gates may pass shortly."""
+        return context.event.recorded_at + PATIENCE
 
-    def once(self, occasion: Occasion) -> str:
-        """Per change request and day."""
-        return f"{occasion.subject} {occasion.event.recorded_at:%Y-%m-%d}"
+    def once(self, context: Occasion) -> str:
+        """Deduplicate per change request and day."""
+        return f"{context.subject} {context.event.recorded_at:%Y-%m-%d}"
 
-    def still_holds(self, occasion: Occasion, person: int | None) -> bool:
-        """As long as it is blocked."""
-        return occasion.request is not None and occasion.request.state == ChangeRequestState.BLOCKED
+    def still_holds(self, context: Occasion, user_id: int | None) -> bool:
+        """Relevant while the request is blocked."""
+        return context.request is not None and context.request.state == ChangeRequestState.BLOCKED
 
     def headline(self, request: ChangeRequest) -> str:
-        """Say where it does not go."""
-        return f"is blocked on its way to {request.environment.name}"
+        return f"is blocked for {request.environment.name}"
 
-    def sentence(self, occasion: Occasion, request: ChangeRequest) -> str:
-        """Say what the gates said."""
+    def sentence(self, context: Occasion, request: ChangeRequest) -> str:
         first, others = request.blocking[:_NAMED], request.blocking[_NAMED:]
         more = [f"And {len(others)} more."] if others else []
-        return " ".join([*first, *more]) or "Its gates do not let it through."
+        return " ".join([*first, *more]) or "One or more gates failed."
 
 
 KIND: Final = Blocked()

@@ -1,4 +1,4 @@
-"""A configuration change needs a second person."""
+"""Notification: a configuration change needs a second user's approval."""
 
 from collections.abc import Collection
 from typing import Final
@@ -17,38 +17,38 @@ class ConfigChangeProposed(Kind):
     """Sent to everyone who can approve it."""
 
     name = "config_change"
-    title = "A configuration change needs your review"
+    title = "Configuration change needs your review"
     position = 19
     events = (CatalogEvent.CONFIG_CHANGE_PROPOSED,)
     is_mandatory = True
     verb = "proposed"
 
-    def concerns(self, occasion: Occasion) -> Collection[int]:
+    def concerns(self, context: Occasion) -> Collection[int]:
         """Return the users who could approve it when it was proposed."""
-        change = _pending(occasion)
+        change = _pending(context)
         return change.notified_ids if change else ()
 
-    def still_holds(self, occasion: Occasion, person: int | None) -> bool:
+    def still_holds(self, context: Occasion, user_id: int | None) -> bool:
         """Skip the message once the change is closed or the recipient can no longer approve it."""
-        change = _pending(occasion)
+        change = _pending(context)
         if change is None:
             return False
-        return person is None or find_reviewers(change).filter(pk=person).exists()
+        return user_id is None or find_reviewers(change).filter(pk=user_id).exists()
 
-    def compose(self, occasion: Occasion, message_id: str) -> Message:
+    def compose(self, context: Occasion, message_id: str) -> Message:
         """Link to the diff, which the message does not include."""
-        project, summary = occasion.event.project or "", str(occasion.data["summary"])
-        change_id = _change_id(occasion)
+        project, summary = context.event.project or "", str(context.data["summary"])
+        change_id = _change_id(context)
         return Message(
             id=message_id,
             kind=self.name,
             title=one_line(f"[{project or 'Gatehouse'}] Review needed: {summary}"),
-            text="This change could weaken a control. It takes effect when a second person approves it.",
+            text="This change could weaken a control. It takes effect when a second user approves it.",
             url=page(reverse("catalog:config-change", args=[change_id])),
             action="Review the change",
-            thread=occasion.subject,
+            thread=context.subject,
             project=project,
-            at=occasion.event.recorded_at,
+            at=context.event.recorded_at,
             machine={
                 "subject": "configchange",
                 "verb": self.verb,
@@ -57,12 +57,12 @@ class ConfigChangeProposed(Kind):
         )
 
 
-def _change_id(occasion: Occasion) -> int:
-    return int(part_of(occasion.event.facts, "object")["id"])
+def _change_id(context: Occasion) -> int:
+    return int(part_of(context.event.facts, "object")["id"])
 
 
-def _pending(occasion: Occasion) -> ConfigChange | None:
-    return ConfigChange.objects.pending().filter(pk=_change_id(occasion)).first()
+def _pending(context: Occasion) -> ConfigChange | None:
+    return ConfigChange.objects.pending().filter(pk=_change_id(context)).first()
 
 
 KIND: Final = ConfigChangeProposed()

@@ -1,4 +1,4 @@
-"""A release runs where it was to go."""
+"""Notification: a release is deployed."""
 
 from typing import Final
 
@@ -13,17 +13,16 @@ class Deployed(AboutRequest):
     """The deployment succeeded."""
 
     name = "deployed"
-    title = "A release is deployed"
+    title = "Release deployed"
     position = 60
     events = (ReleaseEvent.DEPLOYED,)
     verb = "deployed"
 
     def headline(self, request: ChangeRequest) -> str:
-        """Say where."""
-        return f"is deployed: {request.release.version} runs on {request.environment.name}"
+        return f"deployed {request.release.version} to {request.environment.name}"
 
-    def sentence(self, occasion: Occasion, request: ChangeRequest) -> str:
-        """Say how far each artifact was verified."""
+    def sentence(self, context: Occasion, request: ChangeRequest) -> str:
+        """Describe how each artifact was verified."""
         return describe_deployment(request)
 
 

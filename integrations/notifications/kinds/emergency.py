@@ -1,4 +1,4 @@
-"""Somebody breaks the glass."""
+"""Notification: an emergency change is submitted."""
 
 from collections.abc import Collection
 from typing import Final
@@ -10,10 +10,10 @@ from releases.models import ChangeKind, ChangeRequest
 
 
 class Emergency(AboutRequest):
-    """Told to everybody who runs that environment, whatever they chose: it must not pass quietly."""
+    """Mandatory, so that an emergency change cannot go unnoticed."""
 
     name = "emergency"
-    title = "An emergency change"
+    title = "Emergency change submitted"
     position = 90
     events = (ReleaseEvent.SUBMITTED,)
     is_mandatory = True
@@ -21,22 +21,23 @@ class Emergency(AboutRequest):
     tells_of_an_act = True
     verb = "emergency"
 
-    def tells_of(self, occasion: Occasion) -> bool:
-        """Of emergency changes only."""
-        return occasion.request is not None and occasion.request.kind == ChangeKind.EMERGENCY
+    def tells_of(self, context: Occasion) -> bool:
+        """Apply to emergency changes only."""
+        return context.request is not None and context.request.kind == ChangeKind.EMERGENCY
 
-    def concerns(self, occasion: Occasion) -> Collection[int]:
-        """Those who may deploy there or sign for it."""
-        waiting = occasion.request.waiting_for if occasion.request else ()
-        return {*operators_of(occasion), *waiting}
+    def concerns(self, context: Occasion) -> Collection[int]:
+        """Notify the environment's deployers and the eligible approvers."""
+        approver_ids = context.request.waiting_for if context.request else ()
+        return {*operators_of(context), *approver_ids}
 
     def headline(self, request: ChangeRequest) -> str:
-        """Say where."""
-        return f"EMERGENCY change on {request.environment.name}"
+        return f"EMERGENCY change to {request.environment.name}"
 
-    def sentence(self, occasion: Occasion, request: ChangeRequest) -> str:
-        """Say that it is to be looked at."""
-        return "It takes the short way, and is reviewed afterwards. Look whether you know of it."
+    def sentence(self, context: Occasion, request: ChangeRequest) -> str:
+        return (
+            "This change uses the expedited emergency process and is reviewed afterward. Check "
+            "that it is expected."
+        )
 
 
 KIND: Final = Emergency()

@@ -1,4 +1,4 @@
-"""A change request will run out although it is not carried out yet."""
+"""Notification: an open change request is about to expire."""
 
 from collections.abc import Collection
 from datetime import datetime, timedelta
@@ -16,47 +16,45 @@ BEFORE: Final = timedelta(days=1)
 
 
 class Expiring(AboutRequest):
-    """A day before its end, to whoever asked and whoever could still sign."""
+    """Sent a day before expiry to the requester and the pending approvers."""
 
     name = "expiring"
-    title = "A change request is about to run out"
+    title = "Change request about to expire"
     position = 80
     events = (ReleaseEvent.SUBMITTED, ReleaseEvent.AWAITING_APPROVAL)
     verb = "expiring"
 
-    def tells_of(self, occasion: Occasion) -> bool:
-        """Not of what lives for a day only: that message would come with the first one."""
-        request = occasion.request
+    def tells_of(self, context: Occasion) -> bool:
+        """Skip requests that expire within a day, which would be notified twice at once."""
+        request = context.request
         return bool(request and request.expires_at and request.expires_at - BEFORE > timezone.now())
 
-    def concerns(self, occasion: Occasion) -> Collection[int]:
-        """Both sides: one may ask again, the others sign."""
-        request = occasion.request
+    def concerns(self, context: Occasion) -> Collection[int]:
+        """Notify the requester and the pending approvers."""
+        request = context.request
         return whose(request) | set(request.waiting_for) if request else ()
 
-    def due_at(self, occasion: Occasion) -> datetime | None:
-        """A day before."""
-        request = occasion.request
+    def due_at(self, context: Occasion) -> datetime | None:
+        """Send one day before expiry."""
+        request = context.request
         return request.expires_at - BEFORE if request and request.expires_at else None
 
-    def once(self, occasion: Occasion) -> str:
-        """Per change request."""
-        return occasion.subject
+    def once(self, context: Occasion) -> str:
+        """Deduplicate per change request."""
+        return context.subject
 
-    def still_holds(self, occasion: Occasion, person: int | None) -> bool:
-        """While it is open, and for those who can still do something."""
-        request = occasion.request
+    def still_holds(self, context: Occasion, user_id: int | None) -> bool:
+        """Relevant while the request is open and the user can still act on it."""
+        request = context.request
         if request is None or request.state not in OPEN:
             return False
-        return person is None or person in whose(request) | set(request.waiting_for)
+        return user_id is None or user_id in whose(request) | set(request.waiting_for)
 
     def headline(self, request: ChangeRequest) -> str:
-        """Say until when."""
-        return f"runs out on {request.expires_at:%d %B, %H:%M} UTC"
+        return f"expires on {request.expires_at:%d %B, %H:%M} UTC"
 
-    def sentence(self, occasion: Occasion, request: ChangeRequest) -> str:
-        """Say what happens then."""
-        return "If it is not approved and begun by then, it has to be asked for again."
+    def sentence(self, context: Occasion, request: ChangeRequest) -> str:
+        return "If it is not approved and started by then, it must be submitted again."
 
 
 KIND: Final = Expiring()

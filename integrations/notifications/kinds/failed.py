@@ -1,4 +1,4 @@
-"""A deployment went wrong, or was taken back."""
+"""Notification: a deployment failed or was rolled back."""
 
 from typing import Final
 
@@ -8,31 +8,33 @@ from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
 
 _ENDED: Final[dict[str, str]] = {
-    ReleaseEvent.FAILED: "It failed, and what ran before runs on.",
-    ReleaseEvent.ERRORED: "It ended without a result: nobody can tell from here what runs now. Look at it.",
-    ReleaseEvent.ROLLED_BACK: "It was rolled back.",
+    ReleaseEvent.FAILED: "The deployment failed. The previous version is still running.",
+    ReleaseEvent.ERRORED: (
+        "The deployment ended without a result, so the live state is unknown. Check the "
+        "environment."
+    ),
+    ReleaseEvent.ROLLED_BACK: "The deployment was rolled back.",
 }
 
 
 class Failed(AboutRequest):
-    """A definite no, no result at all, or a rollback."""
+    """Covers failures, unknown outcomes and rollbacks."""
 
     name = "failed"
-    title = "A deployment fails or is rolled back"
+    title = "Deployment failed or rolled back"
     position = 70
     events = tuple(_ENDED)
     is_urgent = True
     verb = "failed"
-    action = "See what happened"
+    action = "View deployment"
 
     def headline(self, request: ChangeRequest) -> str:
-        """Say how it ended."""
         return f"on {request.environment.name}: {request.get_state_display().lower()}"
 
-    def sentence(self, occasion: Occasion, request: ChangeRequest) -> str:
-        """Say what that means, and the reason that was recorded."""
-        why = occasion.words.get("why") or occasion.data.get("why", "")
-        return f"{_ENDED[occasion.event.type]} {why}".strip()
+    def sentence(self, context: Occasion, request: ChangeRequest) -> str:
+        """Describe the outcome and the recorded reason."""
+        reason = context.words.get("why") or context.data.get("why", "")
+        return f"{_ENDED[context.event.type]} {reason}".strip()
 
 
 KIND: Final = Failed()

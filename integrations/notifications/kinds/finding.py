@@ -1,4 +1,4 @@
-"""Something runs that should not, or does not run as it should."""
+"""Notification: a finding was opened for an environment."""
 
 from collections.abc import Collection
 from typing import Final
@@ -8,36 +8,35 @@ from integrations.notifications.message import Message, Occasion, one_line, page
 
 
 class Finding(Kind):
-    """Told to those who may deploy there: they can mend it."""
+    """Sent to the users who can deploy to the environment, because they can fix it."""
 
     name = "finding"
-    title = "Something runs that was not approved"
+    title = "Finding opened in an environment"
     position = 85
     events = ("deployments.found", "deployments.no_longer_accepted")
     verb = "found"
 
-    def concerns(self, occasion: Occasion) -> Collection[int]:
-        """Those who run the environment."""
-        return operators_of(occasion)
+    def concerns(self, context: Occasion) -> Collection[int]:
+        return operators_of(context)
 
-    def compose(self, occasion: Occasion, message_id: str) -> Message:
-        """Say what was found, in the words of its event."""
-        project, finding = occasion.event.project or "", occasion.data.get("finding")
-        what = occasion.words.get("what") or str(occasion.data.get("what", ""))
+    def compose(self, context: Occasion, message_id: str) -> Message:
+        """Use the finding's description from the event."""
+        project, finding = context.event.project or "", context.data.get("finding")
+        description = context.words.get("what") or str(context.data.get("what", ""))
         return Message(
             id=message_id,
             kind=self.name,
-            title=one_line(f"[{project}] Found in {occasion.subject}"),
-            text=shortened(what),
+            title=one_line(f"[{project}] Finding in {context.subject}"),
+            text=shortened(description),
             url=page(f"/findings/{finding}/" if finding else f"/projects/{project}/"),
-            action="See what can be done",
-            thread=occasion.subject,
+            action="View finding",
+            thread=context.subject,
             project=project,
-            at=occasion.event.recorded_at,
+            at=context.event.recorded_at,
             machine={
                 "subject": "finding",
                 "verb": self.verb,
-                "content": {"project": project, "subject": occasion.subject, "finding": finding},
+                "content": {"project": project, "subject": context.subject, "finding": finding},
             },
         )
 

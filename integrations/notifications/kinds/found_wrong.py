@@ -1,4 +1,4 @@
-"""Something runs otherwise than it was approved."""
+"""Notification: the live state differs seriously from what was approved."""
 
 from collections.abc import Collection
 from typing import Final
@@ -10,51 +10,51 @@ from integrations.notifications.message import Message, Occasion, one_line, page
 
 
 class FoundWrong(Kind):
-    """Told to everybody who runs that environment, whatever they chose."""
+    """Mandatory for all users who can deploy to the environment."""
 
     name = "found_wrong"
-    title = "What runs is not what was approved"
+    title = "Critical or high-severity finding"
     position = 86
     events = (DeploymentEvent.FOUND,)
     is_mandatory = True
     verb = "found"
 
-    def tells_of(self, occasion: Occasion) -> bool:
-        """Of what matters."""
-        return occasion.data.get("severity") in {"critical", "high"}
+    def tells_of(self, context: Occasion) -> bool:
+        """Apply to critical and high severities only."""
+        return context.data.get("severity") in {"critical", "high"}
 
-    def concerns(self, occasion: Occasion) -> Collection[int]:
-        """Those who may deploy there."""
+    def concerns(self, context: Occasion) -> Collection[int]:
+        """Notify the users who can deploy to the environment."""
         grants = EnvironmentUserObjectPermission.objects.with_permission("deploy_to_environment")
-        operators = grants.filter(content_object_id=self._environment(occasion))
+        operators = grants.filter(content_object_id=self._environment(context))
         return set(operators.values_list("user_id", flat=True))
 
     @staticmethod
-    def _environment(occasion: Occasion) -> int:
-        return int(occasion.event.stream.rpartition("/")[2])
+    def _environment(context: Occasion) -> int:
+        return int(context.event.stream.rpartition("/")[2])
 
-    def compose(self, occasion: Occasion, message_id: str) -> Message:
-        """Say what it is, and lead to the ways out."""
-        what = str(occasion.data.get("what", ""))
+    def compose(self, context: Occasion, message_id: str) -> Message:
+        """Describe the finding and link to its page."""
+        description = str(context.data.get("what", ""))
         return Message(
             id=message_id,
             kind=self.name,
-            title=one_line(f"[{occasion.subject}] {shortened(what, 120)}"),
-            text=shortened(what),
-            facts=(("Severity", str(occasion.data.get("severity", ""))),),
-            url=page(f"/findings/{occasion.data.get('finding')}/"),
-            action="See what can be done",
-            thread=occasion.subject,
-            project=str(occasion.event.project or ""),
-            at=occasion.event.recorded_at,
+            title=one_line(f"[{context.subject}] {shortened(description, 120)}"),
+            text=shortened(description),
+            facts=(("Severity", str(context.data.get("severity", ""))),),
+            url=page(f"/findings/{context.data.get('finding')}/"),
+            action="View finding",
+            thread=context.subject,
+            project=str(context.event.project or ""),
+            at=context.event.recorded_at,
             machine={
                 "subject": "environment",
                 "verb": self.verb,
                 "content": {
-                    "environment": occasion.subject,
-                    "finding": occasion.data.get("finding"),
-                    "kind": occasion.data.get("kind"),
-                    "severity": occasion.data.get("severity"),
+                    "environment": context.subject,
+                    "finding": context.data.get("finding"),
+                    "kind": context.data.get("kind"),
+                    "severity": context.data.get("severity"),
                 },
             },
         )

@@ -1,4 +1,4 @@
-"""A change request came to its end without having been carried out."""
+"""Notification: a change request was closed without being deployed."""
 
 from collections.abc import Collection
 from typing import Final
@@ -9,38 +9,39 @@ from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
 
 _BECAUSE: Final[dict[str, str]] = {
-    ReleaseEvent.REJECTED: "It was rejected.",
-    ReleaseEvent.EXPIRED: "It ran out before it was decided and carried out.",
-    ReleaseEvent.WITHDRAWN: "It was withdrawn.",
-    ReleaseEvent.SUPERSEDED: "A newer change request took its place.",
+    ReleaseEvent.REJECTED: "The change request was rejected.",
+    ReleaseEvent.EXPIRED: "The change request expired before it was deployed.",
+    ReleaseEvent.WITHDRAWN: "The change request was withdrawn.",
+    ReleaseEvent.SUPERSEDED: "A newer change request superseded this one.",
 }
 
 
 class Rejected(AboutRequest):
-    """Rejected, run out, withdrawn or replaced; also those who had signed want to know."""
+    """Covers rejected, expired, withdrawn and superseded requests."""
 
     name = "rejected"
-    title = "A change request is rejected, withdrawn, replaced or has run out"
+    title = "Change request rejected, withdrawn, superseded or expired"
     position = 50
     events = tuple(_BECAUSE)
     tells_of_an_act = True
     verb = "closed"
 
-    def concerns(self, occasion: Occasion) -> Collection[int]:
-        """Whoever asked, and whoever signed."""
-        request = occasion.request
+    def concerns(self, context: Occasion) -> Collection[int]:
+        """Notify the requester and the approvers."""
+        request = context.request
         return (
-            whose(request) | {each.person_id for each in request.approvals.all()} if request else ()
+            whose(request) | {approval.person_id for approval in request.approvals.all()}
+            if request
+            else ()
         )
 
     def headline(self, request: ChangeRequest) -> str:
-        """Say how it ended."""
         return f"is {request.get_state_display().lower()}"
 
-    def sentence(self, occasion: Occasion, request: ChangeRequest) -> str:
-        """Say why, in the words of whoever decided."""
-        because = _BECAUSE[occasion.event.type]
-        return f"{because} {occasion.words.get('comment', '')}".strip()
+    def sentence(self, context: Occasion, request: ChangeRequest) -> str:
+        """Give the reason, followed by the comment if there is one."""
+        reason = _BECAUSE[context.event.type]
+        return f"{reason} {context.words.get('comment', '')}".strip()
 
 
 KIND: Final = Rejected()

@@ -1,4 +1,4 @@
-"""An emergency change has ended, and somebody who had no part in it has to look at it."""
+"""Notification: a finished emergency change needs an independent review."""
 
 from collections.abc import Collection
 from datetime import timedelta
@@ -11,45 +11,43 @@ from releases.models import ChangeRequest, Review
 
 
 class ReviewOwed(AboutRequest):
-    """At once, and once more a day later."""
+    """Sent immediately, with one reminder a day later."""
 
     name = "review_owed"
-    title = "You are to review an emergency change"
+    title = "Emergency change needs your review"
     position = 18
     events = (ReleaseEvent.REVIEW_OPENED,)
     is_mandatory = True
     verb = "reviewowed"
-    action = "Review it"
+    action = "Review change"
 
-    def concerns(self, occasion: Occasion) -> Collection[int]:
-        """Return its owner."""
-        review = _review(occasion)
+    def concerns(self, context: Occasion) -> Collection[int]:
+        """Notify the assigned reviewer."""
+        review = _review(context)
         return {review.owner_id} if review and review.owner_id else ()
 
     def reminds_after(self) -> timedelta:
-        """A day."""
         return timedelta(days=1)
 
-    def still_holds(self, occasion: Occasion, person: int | None) -> bool:
-        """Until somebody has done it."""
-        review = _review(occasion)
+    def still_holds(self, context: Occasion, user_id: int | None) -> bool:
+        """Relevant until the review is complete."""
+        review = _review(context)
         return review is not None and review.reviewed_at is None
 
     def headline(self, request: ChangeRequest) -> str:
-        """Say what is wanted."""
-        return "is to be reviewed after an emergency"
+        return "needs a post-emergency review"
 
-    def sentence(self, occasion: Occasion, request: ChangeRequest) -> str:
-        """Say until when, and what happens then."""
-        due = occasion.data.get("due")
+    def sentence(self, context: Occasion, request: ChangeRequest) -> str:
+        """State the deadline and the consequence of missing it."""
+        due = context.data.get("due")
         return (
-            f"You had no part in this change. Look at what was done, by {due}: after that no normal "
-            "change of the project begins."
+            f"You are the independent reviewer of this emergency change. Review it by {due}. "
+            "After that, the project's normal changes are blocked until the review is complete."
         )
 
 
-def _review(occasion: Occasion) -> Review | None:
-    number = occasion.request.pk if occasion.request else None
+def _review(context: Occasion) -> Review | None:
+    number = context.request.pk if context.request else None
     return Review.objects.filter(change_request=number).first()
 
 

@@ -1,4 +1,4 @@
-"""Somebody's signature would bring a change request nearer to its approval."""
+"""Notification: a change request needs approval."""
 
 from collections.abc import Collection
 from datetime import timedelta
@@ -13,42 +13,40 @@ from releases.states import ChangeRequestState
 
 
 class SignatureMissing(AboutRequest):
-    """Once per person and change request, and once more a day later."""
+    """Sent once per user and change request, with one reminder a day later."""
 
     name = "signature_missing"
-    title = "A signature is missing"
+    title = "Approval needed"
     position = 10
     events = (ReleaseEvent.AWAITING_APPROVAL, ReleaseEvent.APPROVERS_ADDED)
     verb = "signaturemissing"
-    action = "Read it and decide"
+    action = "Review change request"
 
-    def concerns(self, occasion: Occasion) -> Collection[int]:
-        """Those whose signature counts."""
-        return set(occasion.request.waiting_for) if occasion.request else set()
+    def concerns(self, context: Occasion) -> Collection[int]:
+        """Notify the eligible approvers."""
+        return set(context.request.waiting_for) if context.request else set()
 
-    def once(self, occasion: Occasion) -> str:
-        """Per change request: new evidence asks everybody anew, and is no news to who did not sign yet."""
-        return occasion.subject
+    def once(self, context: Occasion) -> str:
+        """Deduplicate per change request, so that new evidence does not notify approvers again."""
+        return context.subject
 
     def reminds_after(self) -> timedelta:
-        """A day."""
         return timedelta(days=1)
 
-    def still_holds(self, occasion: Occasion, person: int | None) -> bool:
-        """As long as it waits, and for this person."""
-        request = occasion.request
+    def still_holds(self, context: Occasion, user_id: int | None) -> bool:
+        """Relevant while the request awaits this user's approval."""
+        request = context.request
         if request is None or request.state != ChangeRequestState.AWAITING_APPROVAL:
             return False
-        return person is None or person in request.waiting_for
+        return user_id is None or user_id in request.waiting_for
 
     def headline(self, request: ChangeRequest) -> str:
-        """Say where it is to go."""
-        return f"needs a signature for {request.environment.name}"
+        return f"needs approval for {request.environment.name}"
 
-    def sentence(self, occasion: Occasion, request: ChangeRequest) -> str:
-        """Say for which functions it waits. What exactly is signed, the page shows."""
-        waits = held_up_by(request) or "It waits for signatures."
-        return f"{waits} Read what it changes, then approve or reject it on its page."
+    def sentence(self, context: Occasion, request: ChangeRequest) -> str:
+        """List the approver groups that are still needed."""
+        blockers = held_up_by(request) or "Waiting for approval."
+        return f"{blockers} Review the changes, then approve or reject the request in Gatehouse."
 
 
 KIND: Final = SignatureMissing()

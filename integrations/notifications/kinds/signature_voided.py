@@ -1,4 +1,4 @@
-"""Somebody signed, and what they signed has changed since."""
+"""Notification: an approval was invalidated because the approved content changed."""
 
 from collections.abc import Collection
 from typing import Final
@@ -10,30 +10,28 @@ from releases.models import ChangeRequest
 
 
 class SignatureVoided(AboutRequest):
-    """Their yes does not count any more, and only they can give it again."""
+    """Sent to the affected approvers, who must approve again."""
 
     name = "signature_voided"
-    title = "A signature no longer counts"
+    title = "Approval invalidated"
     position = 20
     events = (ReleaseEvent.APPROVALS_VOIDED,)
     verb = "signaturevoided"
-    action = "See what changed"
+    action = "View changes"
 
-    def concerns(self, occasion: Occasion) -> Collection[int]:
-        """Those who had signed."""
-        voided = occasion.data.get("approvals")
-        named = set(voided) if isinstance(voided, list) else set()
-        signed = occasion.request.approvals.all() if occasion.request else ()
-        return {each.person_id for each in signed if each.pk in named}
+    def concerns(self, context: Occasion) -> Collection[int]:
+        """Notify the users whose approvals were invalidated."""
+        invalidated = context.data.get("approvals")
+        approval_ids = set(invalidated) if isinstance(invalidated, list) else set()
+        approvals = context.request.approvals.all() if context.request else ()
+        return {approval.person_id for approval in approvals if approval.pk in approval_ids}
 
     def headline(self, request: ChangeRequest) -> str:
-        """Say that it has to be read again."""
-        return "has changed since it was signed"
+        return "changed after it was approved"
 
-    def sentence(self, occasion: Occasion, request: ChangeRequest) -> str:
-        """Say what changed."""
-        what = occasion.data.get("what", "something in it")
-        return f"A signature no longer counts, since {what} changed. If it is still needed, sign again."
+    def sentence(self, context: Occasion, request: ChangeRequest) -> str:
+        changed = context.data.get("what", "the request")
+        return f"An approval was invalidated because {changed} changed. Approve again if it is still needed."
 
 
 KIND: Final = SignatureVoided()

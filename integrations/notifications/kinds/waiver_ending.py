@@ -1,4 +1,4 @@
-"""A waiver will end, and its gate closes again."""
+"""Notification: a waiver is about to expire."""
 
 from collections.abc import Collection
 from datetime import datetime, timedelta
@@ -15,48 +15,43 @@ BEFORE: Final = timedelta(days=3)
 
 
 class WaiverEnding(AboutRequest):
-    """Some days before, to whoever accepted it and whose change it was."""
+    """Sent three days before expiry."""
 
     name = "waiver_ending"
-    title = "A waiver is about to end"
+    title = "Waiver about to expire"
     position = 87
     events = (ReleaseEvent.GATE_WAIVED,)
     verb = "waiverending"
 
-    def tells_of(self, occasion: Occasion) -> bool:
-        """Not of what lasts for some days only."""
-        waiver = _waiver(occasion)
+    def tells_of(self, context: Occasion) -> bool:
+        """Skip waivers that are shorter than the notice period."""
+        waiver = _waiver(context)
         return bool(waiver and waiver.expires_at - BEFORE > timezone.now())
 
-    def concerns(self, occasion: Occasion) -> Collection[int]:
-        """Both sides: one mends it, the other may waive it anew."""
-        waiver, request = _waiver(occasion), occasion.request
+    def concerns(self, context: Occasion) -> Collection[int]:
+        """Notify the user who granted the waiver and the requester."""
+        waiver, request = _waiver(context), context.request
         return {waiver.waived_by_id, *whose(request)} if waiver and request else ()
 
-    def due_at(self, occasion: Occasion) -> datetime | None:
-        """Some days before."""
-        waiver = _waiver(occasion)
+    def due_at(self, context: Occasion) -> datetime | None:
+        waiver = _waiver(context)
         return waiver.expires_at - BEFORE if waiver else None
 
-    def still_holds(self, occasion: Occasion, person: int | None) -> bool:
-        """Unless somebody ended it."""
-        waiver = _waiver(occasion)
+    def still_holds(self, context: Occasion, user_id: int | None) -> bool:
+        """Relevant while the waiver is active."""
+        waiver = _waiver(context)
         return waiver is not None and waiver.is_standing
 
     def headline(self, request: ChangeRequest) -> str:
-        """Say what happens."""
-        return "has a waiver that ends soon"
+        return "has a waiver that expires soon"
 
-    def sentence(self, occasion: Occasion, request: ChangeRequest) -> str:
-        """Say which gate, and when."""
-        gate, until = occasion.data.get("gate"), occasion.data.get("until")
-        return (
-            f"The gate {gate} closes again on {until}. Mend what it says, or have it waived anew."
-        )
+    def sentence(self, context: Occasion, request: ChangeRequest) -> str:
+        gate, until = context.data.get("gate"), context.data.get("until")
+        return f"The waiver for gate {gate} expires on {until}. Fix the violations or request a new waiver."
 
 
-def _waiver(occasion: Occasion) -> Waiver | None:
-    return Waiver.objects.filter(pk=occasion.data.get("waiver", 0)).first()
+def _waiver(context: Occasion) -> Waiver | None:
+    return Waiver.objects.filter(pk=context.data.get("waiver", 0)).first()
 
 
 KIND: Final = WaiverEnding()

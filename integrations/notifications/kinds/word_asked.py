@@ -1,4 +1,4 @@
-"""A change has arrived, and waits for a person to say that it is good."""
+"""Notification: a deployed change needs manual verification."""
 
 from collections.abc import Collection
 from typing import Final
@@ -11,32 +11,29 @@ from releases.states import ChangeRequestState
 
 
 class WordAsked(AboutRequest):
-    """Told at once: without a yes in time, what ran before is put back."""
+    """Urgent, because the change is rolled back unless it is verified in time."""
 
     name = "word_asked"
-    title = "A change waits for your word that it is good"
+    title = "Manual verification needed"
     position = 12
     events = (DeploymentEvent.WORD_ASKED,)
     is_urgent = True
     verb = "wordasked"
-    action = "Say whether it is good"
+    action = "Verify deployment"
 
-    def concerns(self, occasion: Occasion) -> Collection[int]:
-        """Those who may deploy there."""
-        return operators_of(occasion)
+    def concerns(self, context: Occasion) -> Collection[int]:
+        return operators_of(context)
 
-    def still_holds(self, occasion: Occasion, person: int | None) -> bool:
-        """As long as it has not ended."""
-        return bool(occasion.request and occasion.request.state == ChangeRequestState.VERIFYING)
+    def still_holds(self, context: Occasion, user_id: int | None) -> bool:
+        """Relevant while the deployment is being verified."""
+        return bool(context.request and context.request.state == ChangeRequestState.VERIFYING)
 
     def headline(self, request: ChangeRequest) -> str:
-        """Say where."""
-        return f"has arrived on {request.environment.name}: is it good?"
+        return f"needs manual verification in {request.environment.name}"
 
-    def sentence(self, occasion: Occasion, request: ChangeRequest) -> str:
-        """Say what to look at, and until when."""
-        check, until = occasion.data.get("check"), occasion.data.get("until")
-        return f"{check}. Without a yes until {until}, what ran before is put back."
+    def sentence(self, context: Occasion, request: ChangeRequest) -> str:
+        check, until = context.data.get("check"), context.data.get("until")
+        return f"{check}. The deployment is rolled back unless it is verified by {until}."
 
 
 KIND: Final = WordAsked()

@@ -1,4 +1,4 @@
-"""What one hears of, who else is told, and what was sent."""
+"""Pages for notification preferences, subscriptions and deliveries."""
 
 from typing import Any
 
@@ -38,37 +38,38 @@ class MinePage(FormPage):
 
     @cached_property
     def mine(self) -> Subscription:
-        """What the caller hears, chosen or not."""
-        own = Subscription.objects.standing().filter(
+        """The user's personal subscription, or the default one."""
+        existing = Subscription.objects.standing().filter(
             owner=self.caller, only_mine=True, channel="email"
         )
-        return own.first() or personal_subscription(self.caller)
+        return existing.first() or personal_subscription(self.caller)
 
     def form(self, data: Any = None) -> forms.Form:
-        """Begin with what holds now."""
+        """Prefill the current preferences."""
         return ChoicesForm(data, initial={"events": self.mine.events, "pace": self.mine.pace})
 
     def context(self) -> dict[str, Any]:
-        """List what left lately, and who else is told."""
+        """List recent deliveries and the other subscriptions."""
         visible = Subscription.objects.visible_to(self.caller).standing().filter(only_mine=False)
         others = visible.select_related("owner", "project", "environment").order_by("-pk")[:100]
-        lately = _begun(self.mine)[:_LATELY] if self.mine.pk else []
+        recent = _begun(self.mine)[:_LATELY] if self.mine.pk else []
         return {
             "mine": self.mine,
-            "deliveries": _shown(lately),
-            "others": [(each, place_of(each), titles(each)) for each in others],
+            "deliveries": _shown(recent),
+            "others": [
+                (subscription, place_of(subscription), titles(subscription))
+                for subscription in others
+            ],
             "channels": known_channels().values(),
             "mailbox_url": settings.MAILBOX_URL,
             "mandatory": [kind.title for kind in known_kinds().values() if kind.is_mandatory],
         }
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Keep it."""
         choose(events=fields["events"], pace=fields["pace"], by=self.caller)
-        return "You are told of what you chose."
+        return "Notification preferences saved."
 
     def back(self) -> str:
-        """Return this page."""
         return reverse("notifications:mine")
 
 
@@ -79,57 +80,55 @@ class NewSubscriptionPage(FormPage):
 
     @cached_property
     def channel(self) -> Channel:
-        """The one that the address names."""
-        found = known_channels().get(self.kwargs["channel"])
-        if found is None:
+        """The channel in the URL."""
+        channel = known_channels().get(self.kwargs["channel"])
+        if channel is None:
             raise Http404
-        return found
+        return channel
 
     def form(self, data: Any = None) -> forms.Form:
-        """Offer the projects that one may see; which ones others may be told of, the action says."""
+        """Offer all visible projects. The action checks the permission."""
         projects = Project.objects.visible_to(self.caller).order_by("slug")
-        usual = [name for name, kind in known_kinds().items() if kind.is_usual]
-        return SubscriptionForm(self.channel, projects, data, initial={"events": usual})
+        default_events = [name for name, kind in known_kinds().items() if kind.is_usual]
+        return SubscriptionForm(self.channel, projects, data, initial={"events": default_events})
 
     def context(self) -> dict[str, Any]:
-        """Say how to get what it needs."""
         return {"channel": self.channel}
 
     def act(self, fields: dict[str, Any]) -> HttpResponse:
-        """Set it up and go there, where the test button is."""
-        made = subscribe(channel=self.channel.name, **fields, by=self.caller)
-        return redirect("notifications:subscription", pk=made.pk)
+        """Create the subscription and open its page, where it can be tested."""
+        subscription = subscribe(channel=self.channel.name, **fields, by=self.caller)
+        return redirect("notifications:subscription", pk=subscription.pk)
 
 
 class SubscriptionPage(Page):
-    """``/account/notifications/<pk>/``: what was sent there, and what came of it."""
+    """``/account/notifications/<pk>/``: the subscription and its deliveries."""
 
     template_name = "notifications/subscription.html"
 
     @cached_property
     def subscription(self) -> Subscription:
-        """The one that the address names."""
+        """The subscription in the URL."""
         visible = Subscription.objects.visible_to(self.caller)
         related = visible.select_related("owner", "project", "environment")
-        found = related.filter(pk=self.kwargs["pk"]).first()
-        if found is None:
+        subscription = related.filter(pk=self.kwargs["pk"]).first()
+        if subscription is None:
             raise Http404
-        return found
+        return subscription
 
     def context(self) -> dict[str, Any]:
-        """List its deliveries, newest first."""
-        shown = slice_of(_begun(self.subscription), self.request, descending=True)
+        """List the deliveries, newest first."""
+        page = slice_of(_begun(self.subscription), self.request, descending=True)
         return {
             "subscription": self.subscription,
             "place": place_of(self.subscription),
             "titles": titles(self.subscription),
             "paused_message": PAUSED_MESSAGE,
-            "shown": shown,
-            "deliveries": _shown(shown.rows),
+            "shown": page,
+            "deliveries": _shown(page.rows),
         }
 
     def back(self) -> str:
-        """Return this page."""
         return reverse("notifications:subscription", args=[self.subscription.pk])
 
 
@@ -137,9 +136,8 @@ class SendTest(PageAction, SubscriptionPage):
     """``/account/notifications/<pk>/test/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Ask for it."""
         ask_for_test(self.subscription.pk, by=self.caller)
-        return "A test message leaves in a moment. Load this page again to see what came of it."
+        return "Test message queued. Reload this page to see the result."
 
 
 class ConfirmSubscription(PageAction, SubscriptionPage):
@@ -155,37 +153,36 @@ class EndSubscription(PageAction, SubscriptionPage):
     """``/account/notifications/<pk>/end/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """End it."""
         end_subscription(self.subscription.pk, by=self.caller)
-        return "Nothing is sent there any more."
+        return "Subscription ended."
 
 
 class SendAgain(PageAction, SubscriptionPage):
     """``/account/notifications/<pk>/deliveries/<delivery>/again/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Send it once more."""
-        found = self.subscription.deliveries.filter(pk=self.kwargs["delivery"]).first()
-        if found is None:
+        delivery = self.subscription.deliveries.filter(pk=self.kwargs["delivery"]).first()
+        if delivery is None:
             raise Http404
-        send_again(found.pk, by=self.caller)
-        return "It leaves again in a moment, under the id that it had."
+        send_again(delivery.pk, by=self.caller)
+        return "Message queued for resending with its original ID."
 
 
 def titles(subscription: Subscription) -> list[str]:
-    """Return what it tells of, as people read it."""
+    """Return the labels of the subscribed notification types."""
     kinds = known_kinds()
     return [kinds[name].title for name in subscription.events if name in kinds]
 
 
 def _begun(subscription: Subscription) -> QuerySet[Delivery]:
-    """Return what left or should have; not what is kept for a later day, and may never be needed."""
-    later = Q(state=DeliveryState.WAITING, due_at__gt=timezone.now(), tries=0)
-    return subscription.deliveries.exclude(later).order_by("-pk")
+    """Return deliveries that are due or attempted. Scheduled ones may never be sent."""
+    scheduled = Q(state=DeliveryState.WAITING, due_at__gt=timezone.now(), tries=0)
+    return subscription.deliveries.exclude(scheduled).order_by("-pk")
 
 
 def _shown(deliveries: Any) -> list[tuple[Delivery, str]]:
     kinds = known_kinds()
     return [
-        (each, kinds[each.kind].title if each.kind in kinds else "A test") for each in deliveries
+        (delivery, kinds[delivery.kind].title if delivery.kind in kinds else "Test message")
+        for delivery in deliveries
     ]

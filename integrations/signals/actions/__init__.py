@@ -1,1 +1,1 @@
-"""What the app does, one write per file."""
+"""Actions for alerts and alert sources."""

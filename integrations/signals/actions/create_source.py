@@ -1,4 +1,4 @@
-"""Let a monitor send signals."""
+"""Create an alert source."""
 
 from collections.abc import Mapping
 
@@ -29,56 +29,67 @@ def create_source(
     reaction: str = Reaction.FINDING,
     by: User,
 ) -> tuple[SignalSource, str]:
-    """Return the source, and its token, which nobody will see again.
+    """Create a source and return it with its token, which cannot be retrieved later.
 
     Raises:
-        NotPermitted: without ``manage_project``; for every project, without administering the portal.
-        SourceRefused, InvalidInput: a field does not fit.
-        AlreadyExists: there is one of that name.
+        NotPermitted: the user lacks ``manage_project``, or is not an administrator and no project
+            is given.
+        InvalidAlertSource, InvalidInput: a field is invalid.
+        AlreadyExists: the name is taken.
     """
     if project is not None:
         require(Permission.MANAGE_PROJECT, by, project)
     elif not administers(by):
         raise NotPermitted(
-            "Who may speak of every project, administrators of the portal decide. Name a project that you "
-            "manage."
+            "Only administrators can add an alert source for all projects. Select a project that you manage."
         )
-    found = known_sources().get(kind)
-    if found is None:
-        raise SourceRefused.of("kind", f"Use one of {', '.join(known_sources())}.")
+    source_type = known_sources().get(kind)
+    if source_type is None:
+        raise SourceRefused.of(
+            "kind", f"Unknown source type. Use one of {', '.join(known_sources())}."
+        )
     if reaction not in Reaction.values:
-        raise SourceRefused.of("reaction", f"Use one of {', '.join(Reaction.values)}.")
-    plain, _, digest = new_token()
+        raise SourceRefused.of(
+            "reaction", f"Unknown reaction. Use one of {', '.join(Reaction.values)}."
+        )
+    token, _, digest = new_token()
     source = SignalSource(
         name=name,
         kind=kind,
         project=project,
         digest=digest,
-        mapping=_checked(found, mapping or {}),
+        mapping=_checked(source_type, mapping or {}),
         reaction=reaction,
         created_by=by,
     )
     check_fields(source, "name")
-    with refusing_duplicates("name", f"There is a source {name} already; names are used once."):
+    with refusing_duplicates(
+        "name", f"An alert source named {name} already exists. Names cannot be reused."
+    ):
         source.save(force_insert=True)
     record(
         SignalEvent.SOURCE_CREATED,
         subject=source,
         by=by,
-        what=f"{found.title}, {source.get_reaction_display().lower()}",
+        what=f"{source_type.title}, {source.get_reaction_display().lower()}",
         mapping=source.mapping,
     )
-    return source, plain
+    return source, token
 
 
 def _checked(source: Source, mapping: Mapping[str, str]) -> dict[str, str]:
-    """Return the mapping without what is empty."""
-    given = {name: str(way).strip() for name, way in mapping.items() if str(way).strip()}
-    if unknown := sorted(given.keys() - source.needs.keys() - source.takes.keys()):
-        raise SourceRefused.of("mapping", f"{source.title} has no {', '.join(unknown)[:200]}.")
-    if missing := [name for name in source.needs if name not in given]:
-        said = "; ".join(f"{name}: {source.needs[name]}" for name in missing)
-        raise SourceRefused.of("mapping", f"Say where in the body these are. {said}.")
-    if any(len(way) > LONGEST_WAY for way in given.values()):
-        raise SourceRefused.of("mapping", f"Use at most {LONGEST_WAY} characters for each.")
-    return given
+    """Validate the field mapping and drop its empty entries."""
+    paths = {name: str(path).strip() for name, path in mapping.items() if str(path).strip()}
+    if unknown := sorted(paths.keys() - source.needs.keys() - source.takes.keys()):
+        raise SourceRefused.of(
+            "mapping",
+            f"{source.title} does not support the mapping fields {', '.join(unknown)[:200]}.",
+        )
+    if missing := [name for name in source.needs if name not in paths]:
+        descriptions = "; ".join(f"{name}: {source.needs[name]}" for name in missing)
+        raise SourceRefused.of(
+            "mapping", f"Enter the payload path of each required field. {descriptions}."
+        )
+    if any(len(path) > LONGEST_WAY for path in paths.values()):
+        raise SourceRefused.of("mapping", f"Each path can have at most {LONGEST_WAY} characters.")
+    return paths

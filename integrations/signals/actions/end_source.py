@@ -1,4 +1,4 @@
-"""Take no more signals from a monitor."""
+"""Disable an alert source."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -13,19 +13,21 @@ from integrations.signals.models import SignalSource
 
 @transaction.atomic(durable=True)
 def end_source(source: SignalSource, *, by: User) -> SignalSource:
-    """Its token opens nothing any more; what it said stays, and closes when nobody repeats it.
+    """Revoke the source's token. Its alerts are kept, and close once they are stale.
 
     Raises:
-        NotPermitted: without ``manage_project``, or without administering the portal.
-        WrongMoment: it has ended before.
+        NotPermitted: the user cannot manage the source's project, or all projects.
+        WrongMoment: the source is already disabled.
     """
     row = SignalSource.objects.select_for_update(no_key=True).get(pk=source.pk)
     if row.project is not None:
         require(Permission.MANAGE_PROJECT, by, row.project)
     elif not administers(by):
-        raise NotPermitted("Administrators of the portal end what speaks of every project.")
+        raise NotPermitted(
+            "Only administrators can disable an alert source that covers all projects."
+        )
     if row.ended_at is not None:
-        raise WrongMoment(f"{row} has ended before.")
+        raise WrongMoment(f"The alert source {row} is already disabled.")
     row.ended_at = timezone.now()
     row.save(update_fields=["ended_at"])
     record(SignalEvent.SOURCE_ENDED, subject=row, by=by)

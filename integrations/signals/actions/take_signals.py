@@ -1,4 +1,4 @@
-"""A monitor says something: what is new begins, what is over ends, what is repeated changes nothing."""
+"""Process an alert webhook: open new alerts, close resolved ones and refresh repeated ones."""
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
@@ -16,79 +16,83 @@ from integrations.signals.source import Heard
 from integrations.signals.speaking import begin, finish
 
 MOST: Final = 500
-"""Signals of one body; of more, the first are taken."""
+"""Further alerts in the same payload are ignored."""
 LATE_WITHIN: Final = timedelta(hours=1)
-"""So long after its end an alert with the same beginning is the old one."""
+"""For this long after an alert closes, a repeat with the same start time is a duplicate."""
 WRITTEN_EVERY: Final = timedelta(minutes=1)
-"""A signal that is only repeated is written down no more often."""
+"""Repeats of an open alert are written at most this often."""
 
 
 def sender(name: str, token: str) -> SignalSource:
-    """Return the source that may send with this token.
+    """Return the alert source that the token authenticates.
 
     Raises:
-        UnknownSender: there is none of that name, or its token is another.
+        UnknownSender: the name or the token is wrong.
     """
     source = SignalSource.objects.standing().filter(name=name).first()
-    known = source.digest if source else digest_of("")
-    if not compare_digest(known, digest_of(token)) or source is None:
-        raise UnknownSender("No source of this name takes signals with this token.")
+    expected_digest = source.digest if source else digest_of("")
+    if not compare_digest(expected_digest, digest_of(token)) or source is None:
+        raise UnknownSender("The alert source name or token is invalid.")
     return source
 
 
 def take_signals(source: SignalSource, body: Any) -> int:
-    """Take what a body says; return how many signals that is. No account calls: the token is the permission.
+    """Process an authenticated payload and return the number of alerts in it.
 
     Raises:
-        SignalRefused: the source's kind does not understand it; the source then says why.
+        InvalidAlertPayload: the payload cannot be parsed. The error is stored on the source.
     """
     try:
-        heard = _read(source, body)
-    except SignalRefused as refusal:
-        SignalSource.objects.filter(pk=source.pk).exclude(trouble=refusal.sentence).update(
-            trouble=refusal.sentence
+        incoming = _read(source, body)
+    except SignalRefused as error:
+        SignalSource.objects.filter(pk=source.pk).exclude(trouble=error.sentence).update(
+            trouble=error.sentence
         )
         raise
-    _keep(source, heard)
-    return len(heard)
+    _keep(source, incoming)
+    return len(incoming)
 
 
 def _read(source: SignalSource, body: Any) -> Sequence[Heard]:
     kind = known_sources().get(source.kind)
     if kind is None or not isinstance(body, Mapping):
-        raise SignalRefused("The body is no JSON object.")
+        raise SignalRefused("The request body must be a JSON object.")
     return kind.read(body, source.mapping)
 
 
 @transaction.atomic(durable=True)
 def _keep(source: SignalSource, heard: Sequence[Heard]) -> None:
-    # One body after the other: two that say the same at once are one signal.
+    # Lock the source, so that concurrent identical payloads create one alert.
     source = SignalSource.objects.select_for_update(no_key=True).get(pk=source.pk)
     now = timezone.now()
-    newest = {each.key[:LONGEST_KEY]: each for each in heard[:MOST]}
-    along = ("source", "environment__project", "finding__environment", "finding__project")
-    known = Signal.objects.filter(source=source, key__in=newest).select_related(*along)
-    there = {each.key: each for each in known.order_by("key", "-pk").distinct("key")}
-    for key, each in newest.items():
-        signal = there.get(key)
-        if signal is None or signal.state == SignalState.CLOSED:
-            if each.is_open and not _is_late(signal, each, now):
-                begin(source, each, now)
-        elif not each.is_open:
-            finish(signal, now, "The monitor says that it is over.")
-        elif now - signal.heard_at >= WRITTEN_EVERY:
-            signal.heard_at, signal.times = now, signal.times + 1
-            signal.save(update_fields=["heard_at", "times"])
-    left_out = len(heard) - MOST
-    trouble = f"{left_out} signals of one body were left out." if left_out > 0 else ""
-    is_news = source.heard_at is None or now - source.heard_at >= WRITTEN_EVERY
-    if is_news or source.trouble != trouble:
-        source.heard_at, source.trouble = now, trouble
+    newest = {parsed.key[:LONGEST_KEY]: parsed for parsed in heard[:MOST]}
+    related = ("source", "environment__project", "finding__environment", "finding__project")
+    existing = Signal.objects.filter(source=source, key__in=newest).select_related(*related)
+    latest_by_key = {
+        stored.key: stored for stored in existing.order_by("key", "-pk").distinct("key")
+    }
+    for key, parsed in newest.items():
+        alert = latest_by_key.get(key)
+        if alert is None or alert.state == SignalState.CLOSED:
+            if parsed.is_open and not _is_late(alert, parsed, now):
+                begin(source, parsed, now)
+        elif not parsed.is_open:
+            finish(alert, now, "The alert source reported the alert as resolved.")
+        elif now - alert.heard_at >= WRITTEN_EVERY:
+            alert.heard_at, alert.times = now, alert.times + 1
+            alert.save(update_fields=["heard_at", "times"])
+    ignored = len(heard) - MOST
+    warning = (
+        f"{ignored} alerts were ignored because the payload had too many." if ignored > 0 else ""
+    )
+    is_write_due = source.heard_at is None or now - source.heard_at >= WRITTEN_EVERY
+    if is_write_due or source.trouble != warning:
+        source.heard_at, source.trouble = now, warning
         source.save(update_fields=["heard_at", "trouble"])
 
 
-def _is_late(closed: Signal | None, heard: Heard, now: datetime) -> bool:
-    """Whether it only repeats, after its end, what ended a moment ago: monitors send in pairs, and again."""
-    if closed is None or closed.ended_at is None or heard.at is None:
+def _is_late(closed: Signal | None, incoming: Heard, now: datetime) -> bool:
+    """Return whether this is a late duplicate of a closed alert, as HA monitors can send."""
+    if closed is None or closed.ended_at is None or incoming.at is None:
         return False
-    return heard.at <= closed.ended_at and now - closed.ended_at < LATE_WITHIN
+    return incoming.at <= closed.ended_at and now - closed.ended_at < LATE_WITHIN

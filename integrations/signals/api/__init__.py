@@ -1,1 +1,1 @@
-"""The app over REST."""
+"""REST API for alerts."""

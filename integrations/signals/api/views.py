@@ -1,4 +1,4 @@
-"""``signal-sources/`` and ``signals/``."""
+"""API endpoints for alert sources (``signal-sources/``) and alerts (``signals/``)."""
 
 from typing import Any, Final
 
@@ -23,50 +23,49 @@ from integrations.signals.signed import check_signature
 from models_registry.models import Severity
 
 LARGEST: Final = 1024 * 1024
-"""Bytes of one body."""
 
 
 class SourceSerializer(serializers.Serializer[Any]):
-    """A monitor that may post signals."""
+    """A monitoring system that can send alerts."""
 
     name = serializers.CharField()
     kind = serializers.CharField()
     project = serializers.CharField(
-        source="project.slug", allow_null=True, default=None, help_text="Null: every project."
+        source="project.slug", allow_null=True, default=None, help_text="Null means all projects."
     )
     mapping = serializers.DictField(child=serializers.CharField())
     reaction = serializers.ChoiceField(Reaction.choices)
     created_at = serializers.DateTimeField()
     ended_at = serializers.DateTimeField(allow_null=True)
     heard_at = serializers.DateTimeField(allow_null=True)
-    trouble = serializers.CharField(help_text="Why its last body was not understood.")
+    trouble = serializers.CharField(help_text="Why the last payload was rejected, if it was.")
 
 
 class SourceWithTokenSerializer(SourceSerializer):
-    """The same with its token, which is shown this once."""
+    """An alert source with its token, which is shown only once."""
 
     token = serializers.CharField()
 
 
 class NewSourceSerializer(StrictSerializer):
-    """Who is to send signals, and what follows from them."""
+    """A new alert source and its automatic reaction."""
 
     name = Text(max_length=63)
     kind = Choice(choices())
-    project = Text(max_length=63, required=False, help_text="Without one, every project.")
+    project = Text(max_length=63, required=False, help_text="Defaults to all projects.")
     mapping = serializers.DictField(
         child=Text(max_length=200, allow_blank=True),
         required=False,
-        help_text='Of the kind mapping: where in the body things stand, such as {"key": "monitor.id"}.',
+        help_text='For the kind `mapping`: the payload path of each field, such as {"key": "monitor.id"}.',
     )
     reaction = Choice(Reaction.choices, required=False)
 
 
 class SignalSerializer(serializers.Serializer[Any]):
-    """What a monitor said."""
+    """An alert received from a monitoring system."""
 
     id = serializers.IntegerField()
-    source = serializers.CharField(source="source.name")  # type: ignore[assignment]  # the signal's own
+    source = serializers.CharField(source="source.name")  # type: ignore[assignment]  # shadows Field.source
     key = serializers.CharField()
     state = serializers.ChoiceField(SignalState.choices)
     severity = serializers.ChoiceField(Severity.choices)
@@ -80,27 +79,27 @@ class SignalSerializer(serializers.Serializer[Any]):
         source="environment.name",
         allow_null=True,
         default=None,
-        help_text="Null where its labels name nothing that is known here.",
+        help_text="Null if the alert's labels match no environment.",
     )
     started_at = serializers.DateTimeField()
     ended_at = serializers.DateTimeField(allow_null=True)
-    consequence = serializers.CharField(help_text="What was done about it, or why nothing was.")
+    consequence = serializers.CharField(help_text="The automatic reaction, or why there was none.")
 
 
 class SaidSerializer(serializers.Serializer[Any]):
-    """What a monitor sends by itself; what is in it depends on the source's kind."""
+    """The monitoring system's webhook payload. Its format depends on the source's kind."""
 
     alerts = serializers.ListField(child=serializers.DictField(), required=False)
 
 
 class TakenSignalsSerializer(serializers.Serializer[Any]):
-    """How much of a body was understood."""
+    """The number of alerts in the payload."""
 
     taken = serializers.IntegerField()
 
 
 class SignalFilter(filters.FilterSet):
-    """Which signals."""
+    """Filters for the alert list."""
 
     state = filters.ChoiceFilter(choices=SignalState.choices)
     source = filters.CharFilter("source__name")
@@ -116,18 +115,18 @@ class SourcesView(Endpoint):
 
     @call(
         "signals",
-        "List who may send signals",
+        "List alert sources",
         name="signal_sources_list",
         answer=SourceSerializer(many=True),
     )
     def get(self, request: Request) -> Response:
-        """Those of the projects that you see; ended ones too."""
+        """Returns the sources of the projects you can view, including disabled ones."""
         visible = SignalSource.objects.visible_to(self.caller).select_related("project")
         return self.listed(visible, SourceSerializer)
 
     @call(
         "signals",
-        "Let a monitor send signals",
+        "Create an alert source",
         name="signal_sources_create",
         body=NewSourceSerializer,
         answer=SourceWithTokenSerializer,
@@ -135,7 +134,7 @@ class SourcesView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
-        """Needs ``manage_project``. The answer holds the token with which it posts to ``signals/{name}/``."""
+        """Requires ``manage_project``. The response includes the token for ``signals/{name}/``."""
         fields = self.body(NewSourceSerializer)
         slug = fields.pop("project", None)
         project = self.project(slug) if slug else None
@@ -149,33 +148,33 @@ class SourceView(Endpoint):
     required_scope = Scope.ADMIN
 
     def source(self, name: str) -> SignalSource:
-        """Return the source that the address names.
+        """Return the source in the URL.
 
         Raises:
-            NotFound: there is none, or the caller may not see it.
+            NotFound: the source does not exist or is not visible to the caller.
         """
         visible = SignalSource.objects.visible_to(self.caller).select_related("project")
-        return one(visible.filter(name=name), f"no signal source {name}")
+        return one(visible.filter(name=name), f"no alert source {name}")
 
     @call(
         "signals",
-        "Read who sends signals",
+        "Get an alert source",
         name="signal_sources_read",
         answer=SourceSerializer,
     )
     def get(self, request: Request, name: str) -> Response:
-        """With its last trouble."""
+        """Includes the last error."""
         return Response(SourceSerializer(self.source(name)).data)
 
     @call(
         "signals",
-        "Take no more signals from a monitor",
+        "Disable an alert source",
         name="signal_sources_end",
         status=204,
         scope=Scope.ADMIN,
     )
     def delete(self, request: Request, name: str) -> Response:
-        """What it said stays to be read."""
+        """The source's existing alerts are kept."""
         end_source(self.source(name), by=self.caller)
         return Response(status=204)
 
@@ -188,12 +187,12 @@ class SignalsView(Endpoint):
 
     @call(
         "signals",
-        "List what monitors said",
+        "List alerts",
         name="signals_list",
         answer=SignalSerializer(many=True),
     )
     def get(self, request: Request) -> Response:
-        """Newest first. With those that name nothing that is known here."""
+        """Newest first, including alerts that match no environment."""
         visible = Signal.objects.visible_to(self.caller)
         return self.listed(
             visible.select_related("source", "environment__project"), SignalSerializer
@@ -201,31 +200,31 @@ class SignalsView(Endpoint):
 
 
 class TakeView(Endpoint):
-    """``signals/{source}/``: no account calls here, the source's token is the permission."""
+    """``signals/{source}/``: authenticated by the source's token, not by an account."""
 
     authentication_classes = []
     permission_classes = [AllowAny]
 
     @call(
         "signals",
-        "Take what a monitor says",
+        "Receive alerts",
         name="signals_take",
         body=SaidSerializer,
         answer=TakenSignalsSerializer,
         status=202,
     )
     def post(self, request: Request, source: str) -> Response:
-        """With the source's token as bearer. The body is what the monitor sends by itself."""
-        scheme, _, said = request.headers.get("Authorization", "").partition(" ")
-        token = said.strip() if scheme.lower() == "bearer" else ""
-        known = sender(source, token)
-        # Not request.data: monitors name all kinds of content types.
+        """Send the source's token as a bearer token, and the monitoring system's native payload."""
+        scheme, _, credentials = request.headers.get("Authorization", "").partition(" ")
+        token = credentials.strip() if scheme.lower() == "bearer" else ""
+        alert_source = sender(source, token)
+        # Avoid request.data, because monitoring systems send arbitrary content types.
         raw: bytes = request.stream.read(LARGEST + 1) if request.stream else b""
         if len(raw) > LARGEST:
-            raise SignalRefused(f"A body has at most {LARGEST} bytes.")
-        check_signature(known, request.headers, raw, token)
+            raise SignalRefused(f"The request body is larger than {LARGEST} bytes.")
+        check_signature(alert_source, request.headers, raw, token)
         try:
             body = orjson.loads(raw)
         except orjson.JSONDecodeError as error:
-            raise SignalRefused("The body is not JSON.") from error
-        return Response({"taken": take_signals(known, body)}, status=202)
+            raise SignalRefused("The request body is not valid JSON.") from error
+        return Response({"taken": take_signals(alert_source, body)}, status=202)

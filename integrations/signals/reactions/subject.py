@@ -1,4 +1,4 @@
-"""Which deployed content an alert is about."""
+"""Determine which deployed artifact an alert is about."""
 
 from typing import Final
 
@@ -22,11 +22,11 @@ WORKLOAD_LABELS: Final = (
 """Workload names as kube-state-metrics, Datadog and Istio label them."""
 
 
-def find_subject(signal: Signal, environment: Environment, timeline: Timeline) -> Artifact | None:
+def find_subject(alert: Signal, environment: Environment, timeline: Timeline) -> Artifact | None:
     """Return the deployed artifact that the alert's labels name; None if they name no subject.
 
     Raises:
-        WrongMoment: the labels name something else than one deployed artifact.
+        WrongMoment: the labels do not identify exactly one deployed artifact.
     """
     artifacts = Artifact.objects.filter(project=environment.project_id)
     deployed = [artifact for artifact in artifacts if timeline.current_digest(artifact.pk)]
@@ -36,10 +36,10 @@ def find_subject(signal: Signal, environment: Environment, timeline: Timeline) -
         labels += MODEL_LABELS
     if bindings.exists():
         labels += WORKLOAD_LABELS
-    label = next((label for label in labels if signal.labels.get(label)), None)
+    label = next((label for label in labels if alert.labels.get(label)), None)
     if label is None:
         return None
-    name = signal.labels[label]
+    name = alert.labels[label]
     condition = Q() if label in WORKLOAD_LABELS else Q(name=name)
     if label != ARTIFACT_LABEL:
         condition |= Q(pk__in=bindings.filter(workload=name).values("artifact"))
@@ -63,7 +63,7 @@ def deployments_of(environment: Environment, subject: Artifact | None) -> Deploy
 
 
 def check_cause(
-    signal: Signal, environment: Environment, timeline: Timeline, subject: Artifact | None
+    alert: Signal, environment: Environment, timeline: Timeline, subject: Artifact | None
 ) -> None:
     """Check that the alert started while the subject's current content was deployed.
 
@@ -77,17 +77,17 @@ def check_cause(
     # From its verification on, a deployment has replaced all of the previous content.
     rolled_out = deployments.filter(change_request=change.number, steps__verb=StepVerb.VERIFY)
     live_since = rolled_out.aggregate(at=Min("steps__started_at"))["at"] or change.deployed_at
-    if not signal.started_at.microsecond:  # the monitor reports whole seconds
+    if not alert.started_at.microsecond:  # the monitor reports whole seconds
         live_since = live_since.replace(microsecond=0)
-    if signal.started_at < live_since:
+    if alert.started_at < live_since:
         raise WrongMoment(
-            f"No automatic reaction: the alert started on {signal.started_at:%Y-%m-%d %H:%M:%S} UTC, "
+            f"No automatic reaction: the alert started on {alert.started_at:%Y-%m-%d %H:%M:%S} UTC, "
             f"before {change.label} deployed the current content."
         )
     unsuccessful = deployments.filter(
         state__in=[DeploymentState.FAILED, DeploymentState.ERRORED],
-        started_at__lte=signal.started_at,
-        finished_at__gte=signal.started_at,
+        started_at__lte=alert.started_at,
+        finished_at__gte=alert.started_at,
     ).first()
     if unsuccessful is not None:
         raise WrongMoment(

@@ -1,1 +1,1 @@
-"""Each file with a ``SOURCE`` is one kind of monitor; see ``integrations.signals.source``."""
+"""Alert source types. Each module defines ``SOURCE``."""

@@ -1,6 +1,6 @@
-"""Prometheus Alertmanager: its webhook's body, version 4.
+"""Alerts from Prometheus Alertmanager (webhook payload version 4).
 
-Fields from ``template.Data`` and ``notify/webhook/webhook.go`` of prometheus/alertmanager.
+Fields are from ``template.Data`` and ``notify/webhook/webhook.go`` in prometheus/alertmanager.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -11,12 +11,12 @@ from integrations.signals.source import Body, Heard, Source, moment_of, severity
 
 
 class Alertmanager(Source):
-    """Each alert of a group has its own state."""
+    """Each alert in a group has its own state."""
 
     name = "alertmanager"
     title = "Prometheus Alertmanager"
     help = (
-        "Put the token in a file of Alertmanager's own, and let its routes lead to this receiver."
+        "Store the token in a file that Alertmanager can read, and route alerts to this receiver."
     )
     sample = """\
 route:
@@ -31,11 +31,11 @@ receivers:
     version = "4"
 
     def read(self, body: Body, mapping: Mapping[str, str]) -> Sequence[Heard]:
-        """Return every alert."""
+        """Return every alert in the group."""
         alerts = body.get("alerts")
         if str(body.get("version")) != self.version or not isinstance(alerts, list):
             raise SignalRefused(
-                f"That is no webhook of {self.title}: it has the version {self.version} and alerts."
+                f"Invalid {self.title} payload. Expected version {self.version} and a list of alerts."
             )
         return list(self._alerts(alerts))
 
@@ -43,13 +43,17 @@ receivers:
         for alert in alerts:
             if not isinstance(alert, Mapping) or not alert.get("fingerprint"):
                 continue
-            labels, said = texts(alert.get("labels")), texts(alert.get("annotations"))
-            title = said.get("summary") or said.get("description") or labels.get("alertname")
+            labels, annotations = texts(alert.get("labels")), texts(alert.get("annotations"))
+            title = (
+                annotations.get("summary")
+                or annotations.get("description")
+                or labels.get("alertname")
+            )
             yield Heard(
-                # A fingerprint is that of the labels: the same alert comes again with it another day.
+                # The fingerprint covers only the labels, so it repeats when the alert fires again.
                 key=f"{alert['fingerprint']}/{alert.get('startsAt', '')}",
                 is_open=alert.get("status") != "resolved",
-                title=title or "An alert without a name",
+                title=title or "Unnamed alert",
                 severity=severity_of(labels.get("severity")),
                 link=self.link_of(alert),
                 labels=labels,
@@ -57,7 +61,7 @@ receivers:
             )
 
     def link_of(self, alert: Mapping[str, Any]) -> str:
-        """Return where it can be looked at."""
+        """Return the URL that shows the alert."""
         return str(alert.get("generatorURL") or "")
 
 

@@ -1,6 +1,6 @@
-"""Datadog: its webhook's payload is a template, and this is the one that we ask for.
+"""Alerts from Datadog, using the payload template defined here.
 
-Variables from https://docs.datadoghq.com/integrations/webhooks/
+Variables are from https://docs.datadoghq.com/integrations/webhooks/
 """
 
 from collections.abc import Mapping, Sequence
@@ -15,13 +15,13 @@ _SEVERITIES: Final = {"Warn": Severity.MEDIUM, "Re-Warn": Severity.MEDIUM}
 
 
 class Datadog(Source):
-    """One key for each cycle of an alert."""
+    """Each alert cycle has its own key."""
 
     name = "datadog"
     title = "Datadog"
     help = (
-        "Add a webhook with the URL {address}, the custom header Authorization: Bearer and the token, and "
-        "this payload."
+        "Add a webhook with the URL {address}, the custom header Authorization: Bearer TOKEN, "
+        "and this payload."
     )
     sample = """\
 {
@@ -33,20 +33,21 @@ class Datadog(Source):
 }"""
 
     def read(self, body: Body, mapping: Mapping[str, str]) -> Sequence[Heard]:
-        """Return the one alert."""
+        """Return the payload's single alert."""
         if "$" in f"{body.get('cycle', '')}{body.get('transition', '')}":
-            raise SignalRefused(
-                "A variable of the payload was not filled in: compare its spelling."
-            )
+            raise SignalRefused("The payload contains an unexpanded variable. Check its spelling.")
         if not body.get("cycle") or not body.get("transition"):
-            raise SignalRefused("The payload is another one than this source asks for.")
-        tags = [each.partition(":") for each in str(body.get("tags") or "").split(",") if each]
+            raise SignalRefused(
+                "The payload must contain cycle and transition. Use the template shown when the "
+                "source was created."
+            )
+        tags = [tag.partition(":") for tag in str(body.get("tags") or "").split(",") if tag]
         transition = str(body["transition"])
         return [
             Heard(
                 key=str(body["cycle"]),
                 is_open=transition not in _ENDS,
-                title=str(body.get("title") or "An alert without a name"),
+                title=str(body.get("title") or "Unnamed alert"),
                 severity=_SEVERITIES.get(transition, Severity.HIGH),
                 link=str(body.get("link") or ""),
                 labels={name.strip(): value.strip() for name, _, value in tags[:50]},

@@ -1,4 +1,4 @@
-"""Grafana's alerting: the body of its webhook contact point, version 1.
+"""Alerts from a Grafana webhook contact point (payload version 1).
 
 https://grafana.com/docs/grafana/latest/alerting/configure-notifications/manage-contact-points/integrations/webhook-notifier/
 """
@@ -10,21 +10,21 @@ from integrations.signals.sources.alertmanager import Alertmanager
 
 
 class Grafana(Alertmanager):
-    """It speaks as Alertmanager does, and has panels to look at."""
+    """Uses Alertmanager's format, with added panel and dashboard links."""
 
     name = "grafana"
     title = "Grafana"
     help = (
-        "Add a contact point of the type Webhook: URL {address}, authorization header scheme Bearer, "
-        "credentials: the token."
+        "Add a Webhook contact point with the URL {address}. Set the authorization scheme to "
+        "Bearer and the credentials to the token."
     )
     sample = ""
     version = "1"
 
     def link_of(self, alert: Mapping[str, Any]) -> str:
-        """Return the panel, if the rule has one."""
-        named = ("panelURL", "dashboardURL", "generatorURL")
-        return next((str(alert[each]) for each in named if alert.get(each)), "")
+        """Return the panel URL, falling back to the dashboard or the rule."""
+        link_fields = ("panelURL", "dashboardURL", "generatorURL")
+        return next((str(alert[field]) for field in link_fields if alert.get(field)), "")
 
 
 SOURCE: Final = Grafana()

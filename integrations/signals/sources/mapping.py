@@ -1,4 +1,4 @@
-"""Anything else that posts JSON: somebody says where in it things stand."""
+"""Alerts from any JSON webhook, with user-configured field paths."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -17,61 +17,64 @@ _OVER: Final = "resolved, ok, recovered, closed, normal, passed"
 
 
 class Mapped(Source):
-    """Members are named by their way through the body: ``monitor.status``, ``alerts.0.id``."""
+    """Fields are located by dotted paths, such as ``monitor.status`` or ``alerts.0.id``."""
 
     name = "mapping"
-    title = "Anything else that posts JSON"
-    help = "Let it post to {address} with the header Authorization: Bearer and the token."
+    title = "Generic JSON webhook"
+    help = "Send POST requests to {address} with the header Authorization: Bearer TOKEN."
     needs = {
-        "key": "what tells one signal from another, such as monitor.id",
-        "state": "its state, such as monitor.status",
+        "key": "the alert's unique ID, such as monitor.id",
+        "state": "the alert's state, such as monitor.status",
     }
     takes = {
-        "items": "a list of signals in the body, such as alerts; then all else is looked for in each",
-        "closed": f"words of the state that say it is over; without any: {_OVER}",
-        "title": "what it says, such as monitor.name",
-        "severity": "how bad it is",
-        "link": "where it can be looked at",
+        "items": (
+            "a list of alerts in the payload, such as alerts; other paths are then relative to "
+            "each item"
+        ),
+        "closed": f"state values that mean resolved; default: {_OVER}",
+        "title": "the alert's title, such as monitor.name",
+        "severity": "the alert's severity",
+        "link": "a URL that shows the alert",
         "labels": "an object with gatehouse_project and gatehouse_environment, or namespace",
-        "started": "when it began",
+        "started": "the time when the alert started",
     }
 
     def read(self, body: Body, mapping: Mapping[str, str]) -> Sequence[Heard]:
-        """Return what the mapping finds."""
+        """Extract the alerts using the mapping."""
         items = at(body, mapping["items"]) if mapping.get("items") else [body]
         if not isinstance(items, list):
-            raise SignalRefused(f"The body has no list at {mapping['items']}.")
-        return [self._heard(each, mapping) for each in items]
+            raise SignalRefused(f"The payload has no list at {mapping['items']}.")
+        return [self._heard(item, mapping) for item in items]
 
     @staticmethod
     def _heard(item: Any, mapping: Mapping[str, str]) -> Heard:
-        found = {name: at(item, way) for name, way in mapping.items() if name != "closed"}
+        values = {name: at(item, path) for name, path in mapping.items() if name != "closed"}
         for name in ("key", "state"):
-            if found.get(name) in (None, "") or isinstance(found[name], dict | list):
-                raise SignalRefused(f"The body has no {name} at {mapping[name]}.")
-        over = (mapping.get("closed") or _OVER).lower().replace(",", " ").split()
+            if values.get(name) in (None, "") or isinstance(values[name], dict | list):
+                raise SignalRefused(f"The payload has no {name} at {mapping[name]}.")
+        resolved_states = (mapping.get("closed") or _OVER).lower().replace(",", " ").split()
         return Heard(
-            key=str(found["key"]),
-            is_open=str(found["state"]).strip().lower() not in over,
-            title=str(found.get("title") or found["key"]),
-            severity=severity_of(found.get("severity")),
-            link=str(found.get("link") or ""),
-            labels=texts(found.get("labels")),
-            at=moment_of(found.get("started")),
+            key=str(values["key"]),
+            is_open=str(values["state"]).strip().lower() not in resolved_states,
+            title=str(values.get("title") or values["key"]),
+            severity=severity_of(values.get("severity")),
+            link=str(values.get("link") or ""),
+            labels=texts(values.get("labels")),
+            at=moment_of(values.get("started")),
         )
 
 
-def at(body: Any, way: str) -> Any:
-    """Follow a way through lists and objects; None where it leads nowhere."""
-    found = body
-    for step in way.split("."):
-        if isinstance(found, Mapping):
-            found = found.get(step)
-        elif isinstance(found, list) and step.isdecimal() and int(step) < len(found):
-            found = found[int(step)]
+def at(body: Any, path: str) -> Any:
+    """Follow a dotted path through lists and objects. Return None if it does not exist."""
+    value = body
+    for segment in path.split("."):
+        if isinstance(value, Mapping):
+            value = value.get(segment)
+        elif isinstance(value, list) and segment.isdecimal() and int(segment) < len(value):
+            value = value[int(segment)]
         else:
             return None
-    return found
+    return value
 
 
 SOURCE: Final = Mapped()

@@ -1,6 +1,7 @@
-"""Weights & Biases: an automation's webhook, whose payload is a template; this is the one that we ask for.
+"""Alerts from Weights & Biases automations, using the payload template defined here.
 
-Variables, access token and signature from https://docs.wandb.ai/models/automations/create-automations/webhook
+Variables, access token and signature are from
+https://docs.wandb.ai/models/automations/create-automations/webhook
 """
 
 from collections.abc import Mapping, Sequence
@@ -11,14 +12,14 @@ from integrations.signals.source import Body, Heard, Source, severity_of, texts
 
 
 class WeightsAndBiases(Source):
-    """It tells what happened, and never that it is over: that is so when nobody repeats it."""
+    """Sends no resolution events, so its alerts close when they become stale."""
 
     name = "wandb"
     title = "Weights & Biases"
     help = (
-        "Add a webhook in the team's settings with the URL {address}, and the token both as its access token "
-        "and as its secret. Then create an automation, such as one on a run's metric, with this payload; the "
-        "title and the labels are yours to write."
+        "In the team settings, add a webhook with the URL {address}, and use the token as both "
+        "its access token and its secret. Then create an automation, for example on a run "
+        "metric, with this payload. Adjust the title and labels as needed."
     )
     sample = """\
 {
@@ -33,24 +34,25 @@ class WeightsAndBiases(Source):
     signature = "X-Wandb-Signature"
 
     def read(self, body: Body, mapping: Mapping[str, str]) -> Sequence[Heard]:
-        """Return the one thing that happened."""
-        members = texts(body)
-        if not (members.get("event") and members.get("project")):
-            raise SignalRefused("The payload is another one than this source asks for.")
-        labels = texts(body.get("labels"))
-        if any("${" in each for each in (*members.values(), *labels.values())):
+        """Return the payload's single alert."""
+        fields = texts(body)
+        if not (fields.get("event") and fields.get("project")):
             raise SignalRefused(
-                "A variable of the payload was not filled in: compare its spelling."
+                "The payload must contain event and project. Use the template shown when the "
+                "source was created."
             )
-        about = members.get("artifact") or members["project"]
-        title = members.get("title") or f"{members['event']}: {about}"
+        labels = texts(body.get("labels"))
+        if any("${" in text for text in (*fields.values(), *labels.values())):
+            raise SignalRefused("The payload contains an unexpanded variable. Check its spelling.")
+        subject = fields.get("artifact") or fields["project"]
+        title = fields.get("title") or f"{fields['event']}: {subject}"
         return [
             Heard(
-                key=f"{members['event']}/{about}/{title}",
+                key=f"{fields['event']}/{subject}/{title}",
                 is_open=True,
                 title=title,
-                severity=severity_of(members.get("severity")),
-                link=members.get("link", ""),
+                severity=severity_of(fields.get("severity")),
+                link=fields.get("link", ""),
                 labels={name: value for name, value in labels.items() if value},
             )
         ]

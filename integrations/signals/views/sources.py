@@ -1,4 +1,4 @@
-"""Who sends signals, what they said, and how a monitor is let in."""
+"""Pages that list alerts, and add or disable alert sources."""
 
 from typing import Any
 
@@ -23,7 +23,7 @@ Crumbs = list[tuple[str, str]]
 
 
 def address_of(name: str) -> str:
-    """Return where a source posts."""
+    """Return the webhook URL of a source."""
     return f"{settings.PUBLIC_URL.rstrip('/')}/api/v1/signals/{name}/"
 
 
@@ -33,7 +33,7 @@ class SignalsPage(Page):
     template_name = "signals/signals.html"
 
     def context(self) -> dict[str, Any]:
-        """List the newest, and who sends them."""
+        """List the newest alerts and the active sources."""
         visible = Signal.objects.visible_to(self.caller)
         rows = visible.select_related("source", "environment__project")
         sources = SignalSource.objects.visible_to(self.caller).standing()
@@ -51,53 +51,50 @@ class NewSourcePage(FormPage):
 
     @cached_property
     def source(self) -> Source:
-        """The kind that the address names."""
-        found = known_sources().get(self.kwargs["kind"])
-        if found is None:
+        """The source type in the URL."""
+        source_type = known_sources().get(self.kwargs["kind"])
+        if source_type is None:
             raise Http404
-        return found
+        return source_type
 
     def form(self, data: Any = None) -> forms.Form:
-        """Offer the projects that one may see; the action says which one may decide about."""
+        """Offer all visible projects. The action checks the permission."""
         projects = Project.objects.visible_to(self.caller).order_by("slug")
         return SourceForm(self.source, projects, data)
 
     def context(self) -> dict[str, Any]:
-        """Say what it is."""
-        return {"source": self.source, "crumbs": [("Signals", reverse("signals:signals"))]}
+        return {"source": self.source, "crumbs": [("Alerts", reverse("signals:signals"))]}
 
     def act(self, fields: dict[str, Any]) -> HttpResponse:
-        """Create it, and show the token this once."""
-        sent = self.form(self.request.POST)
-        sent.is_valid()
-        mapping = sent.mapping if isinstance(sent, SourceForm) else {}
-        wanted = {name: fields[name] for name in ("name", "project", "reaction")}
-        made, token = create_source(
-            **wanted, kind=self.source.name, mapping=mapping, by=self.caller
+        """Create the source and show its token once."""
+        form = self.form(self.request.POST)
+        form.is_valid()
+        mapping = form.mapping if isinstance(form, SourceForm) else {}
+        values = {name: fields[name] for name in ("name", "project", "reaction")}
+        source, token = create_source(
+            **values, kind=self.source.name, mapping=mapping, by=self.caller
         )
-        address = address_of(made.name)
-        page = {
+        webhook_url = address_of(source.name)
+        context = {
             **self.context(),
-            "made": made,
+            "made": source,
             "token": token,
-            "help": self.source.help.replace("{address}", address),
-            "sample": self.source.sample.replace("{address}", address),
-            "address": address,
+            "help": self.source.help.replace("{address}", webhook_url),
+            "sample": self.source.sample.replace("{address}", webhook_url),
+            "address": webhook_url,
         }
-        answer = render(self.request, "signals/made.html", page, status=201)
-        answer["Cache-Control"] = "no-store"
-        return answer
+        response = render(self.request, "signals/made.html", context, status=201)
+        response["Cache-Control"] = "no-store"
+        return response
 
 
 class EndSource(PageAction, SignalsPage):
     """``/signals/<name>/end/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """End it."""
         visible = SignalSource.objects.visible_to(self.caller)
         end_source(get_object_or_404(visible, name=self.kwargs["name"]), by=self.caller)
-        return "It sends nothing any more. What it said closes when nobody repeats it."
+        return "Alert source disabled. Its open alerts close automatically within 24 hours."
 
     def back(self) -> str:
-        """Return the list."""
         return reverse("signals:signals")

@@ -1,1 +1,1 @@
-"""A folder a system, with a ``channel.py`` that has ``CHANNEL``."""
+"""Ticket systems. Each package defines ``CHANNEL`` in its ``channel.py``."""

@@ -1,8 +1,8 @@
-"""CircleCI's approval job: a workflow is on hold until somebody approves that job, and we are that somebody.
+"""Gate adapter for CircleCI approval jobs.
 
-circleci.com/docs, "Workflow orchestration", "Hold a workflow for a manual approval": approved and cancelled
-by API v2, for 90 days. Nothing tells that a hold has begun, since outbound webhooks are for what has ended;
-so a job before it asks through our API.
+Source: circleci.com/docs, "Workflow orchestration", "Hold a workflow for a manual approval". A held
+job can be approved or canceled through API v2 for 90 days. CircleCI sends no webhook when a hold
+starts, so the preceding job calls the gate API.
 """
 
 from datetime import timedelta
@@ -15,13 +15,13 @@ from integrations.deployment_gates.secrets import load_credentials
 from integrations.deployment_gates.system import System
 
 _GOES_ON: Final = frozenset({"running", "on_hold", "failing"})
-"""States of a workflow in which a job may still be held."""
+"""Workflow states in which a job can still be put on hold."""
 _NOT_THERE: Final = (404, 410)
-"""There is no such workflow, or none that the token may see."""
+"""The workflow does not exist, or the token cannot access it."""
 
 
 class CircleCI(System):
-    """A job names the approval job behind it; we approve that one, or cancel it."""
+    """Approves or cancels the approval job that the preceding job named."""
 
     name = "circleci"
     title = "CircleCI"
@@ -36,39 +36,41 @@ class CircleCI(System):
         workflow = f"workflow/{quote(request.run, safe='')}"
         job = self._waiting_job(connection, workflow, request.answer["job"])
         if job is None:
-            return  # a user approved it at CircleCI; the run goes on and has used the approval
+            return  # a user approved it in CircleCI; the run continues and has used the approval
         if yes:
             self._call(connection, "POST", f"{workflow}/approve/{job}")
         else:
             self._call(connection, "POST", f"jobs/{job}/cancel")
 
     def _waiting_job(self, connection: GateConnection, workflow: str, name: str) -> str | None:
-        """Return the id of the job that waits; None if it is approved already.
+        """Return the ID of the held job, or None if it is already approved.
 
         Raises:
-            Away: the workflow has not come that far.
-            Gone: it never will.
+            TransientError: the workflow has not reached the job yet.
+            EndpointGone: the workflow will never reach the job.
         """
         jobs = self._call(connection, "GET", f"{workflow}/job")["items"]
-        found = next((job for job in jobs if job["name"] == name), None)
-        if found is None or found.get("type") != "approval":
+        approval_job = next((job for job in jobs if job["name"] == name), None)
+        if approval_job is None or approval_job.get("type") != "approval":
             raise Gone(f"The workflow has no approval job {name}.")
-        if found["status"] == "on_hold":
-            return str(found.get("approval_request_id") or found["id"])
-        if found["status"] == "success":
+        if approval_job["status"] == "on_hold":
+            return str(approval_job.get("approval_request_id") or approval_job["id"])
+        if approval_job["status"] == "success":
             return None
         state = self._call(connection, "GET", workflow)["status"]
         if state not in _GOES_ON:
-            raise Gone(f"The workflow has ended before {name}: it is {state}.")
-        raise Away(f"The workflow has not come to {name} yet.", wait=10)
+            raise Gone(f"The workflow ended with status {state} before it reached {name}.")
+        raise Away(f"The workflow has not reached {name} yet.", wait=10)
 
     def _call(self, connection: GateConnection, method: str, path: str) -> Any:
         token = load_credentials(connection)
         if not token.isascii() or not token.isprintable():
-            raise Away(f"{connection.credentials} holds no token: it must be one line of ASCII.")
-        where, headers = f"{connection.url}/api/v2/{path}", {"circle-token": token}
-        answer = call(where, b"", headers, method=method, gone=_NOT_THERE, hidden=[token])
-        return document(answer)
+            raise Away(
+                f"The secret {connection.credentials} is not a valid token. It must be one line of ASCII."
+            )
+        url, headers = f"{connection.url}/api/v2/{path}", {"circle-token": token}
+        response = call(url, b"", headers, method=method, gone=_NOT_THERE, hidden=[token])
+        return document(response)
 
 
 SYSTEM: Final = CircleCI()

@@ -1,8 +1,9 @@
-"""GitHub's custom deployment protection rule: a GitHub App is asked before a job may use an environment.
+"""Gate adapter for GitHub's custom deployment protection rules.
 
-docs.github.com, "Creating custom deployment protection rules": one question a job, notes of at most 1,024
-characters and at most ten of them, a job waits for 30 days. The payload is ``deployment_protection_rule`` of
-github.com/octokit/webhooks, where only action, repository and sender are certain to be there.
+Source: docs.github.com, "Creating custom deployment protection rules". GitHub sends one request per
+job, accepts up to ten status reports of 1,024 characters, and waits for 30 days. The payload is
+``deployment_protection_rule`` in github.com/octokit/webhooks, where only action, repository and
+sender are required.
 """
 
 from collections.abc import Mapping
@@ -22,59 +23,59 @@ from integrations.notifications.message import shortened
 
 _LONGEST: Final = 1000
 _NOTHING_PENDING: Final = (404, 410, 422)
-"""The run was deleted or cancelled, or a user has decided already."""
+"""The run was deleted or canceled, or a user has already decided."""
 
 
 class GitHub(System):
-    """It calls, and we call back as the App."""
+    """Receives webhooks and responds as a GitHub App."""
 
     name = "github"
     title = "GitHub Actions"
     needs = ("url", "account", "secret", "credentials")
-    most_notes = 8  # of ten
+    most_notes = 8  # GitHub allows ten
 
     def read(
         self, connection: GateConnection, headers: Mapping[str, str], body: bytes
     ) -> Question | None:
-        """Signed over the bytes as they came."""
-        wanted = f"sha256={signature_of(connection, body, 'sha256')}"
-        check_signature(wanted, headers.get("x-hub-signature-256", ""), "X-Hub-Signature-256")
+        """Verify the signature of the raw body, then parse the payload."""
+        expected = f"sha256={signature_of(connection, body, 'sha256')}"
+        check_signature(expected, headers.get("x-hub-signature-256", ""), "X-Hub-Signature-256")
         if headers.get("x-github-event") != "deployment_protection_rule":
             return None
-        asked = orjson.loads(body)
-        if asked.get("action") != "requested":
+        event = orjson.loads(body)
+        if event.get("action") != "requested":
             return None
-        where = str(asked.get("deployment_callback_url", ""))
-        check_address(connection, where)
-        deployment = part_of(asked, "deployment")
+        callback_url = str(event.get("deployment_callback_url", ""))
+        check_address(connection, callback_url)
+        deployment = part_of(event, "deployment")
         payload = deployment.get("payload")
-        named = payload.get("gatehouse") if isinstance(payload, dict) else payload
-        run = where.rpartition("/runs/")[2].partition("/")[0]
-        repository = part_of(asked, "repository")
+        reference = payload.get("gatehouse") if isinstance(payload, dict) else payload
+        run = callback_url.rpartition("/runs/")[2].partition("/")[0]
+        repository = part_of(event, "repository")
         return Question(
-            # A delivery that is repeated has the same deployment.
+            # A redelivered webhook has the same deployment ID.
             external_id=str(deployment.get("id") or headers.get("x-github-delivery", "")),
-            environment=str(asked.get("environment", "")),
+            environment=str(event.get("environment", "")),
             run=run,
             commit=str(deployment.get("sha", "")),
             repository=str(repository.get("html_url", "")),
-            change_request=number_in(named),
+            change_request=number_in(reference),
             link=f"{repository.get('html_url', '')}/actions/runs/{run}",
             answer={
-                "url": where,
-                "installation": part_of(asked, "installation").get("id"),
+                "url": callback_url,
+                "installation": part_of(event, "installation").get("id"),
                 "repository": repository.get("id"),
             },
         )
 
     def note(self, connection: GateConnection, request: GateRequest, text: str) -> None:
-        """Without a state it is a note under the waiting job."""
+        """Post a comment without a state, which GitHub shows under the waiting job."""
         self._post(connection, request, {"comment": shortened(text, _LONGEST)})
 
     def answer(
         self, connection: GateConnection, request: GateRequest, *, yes: bool, text: str
     ) -> None:
-        """Let it run or fail."""
+        """Approve or reject the waiting job."""
         state = "approved" if yes else "rejected"
         decision = {"state": state, "comment": shortened(text, _LONGEST)}
         self._post(connection, request, decision, gone=_NOTHING_PENDING)
@@ -83,13 +84,13 @@ class GitHub(System):
         self,
         connection: GateConnection,
         request: GateRequest,
-        said: dict[str, str],
+        fields: dict[str, str],
         gone: tuple[int, ...] = (410,),
     ) -> None:
         token = _installation_token(connection, request)
         call(
             request.answer["url"],
-            {"environment_name": request.named, **said},
+            {"environment_name": request.named, **fields},
             github.api_headers(token),
             final=(400, 404, 422),
             gone=gone,
@@ -98,17 +99,17 @@ class GitHub(System):
 
 
 def _installation_token(connection: GateConnection, request: GateRequest) -> str:
-    """Return a token of an hour that may write deployments of this repository only."""
+    """Return a one-hour token that can write deployments in this repository only."""
     installation, repository = request.answer["installation"], request.answer["repository"]
     if not isinstance(installation, int):
-        raise Gone("GitHub did not say by which installation of the App it asks.")
+        raise Gone("The GitHub webhook did not include an App installation ID.")
     url, body = github.installation_token_request(
         connection.url, installation, repository, deployments="write"
     )
-    answer = call(url, body, github.api_headers(_signed(connection)), final=())
-    token: Any = document(answer).get("token")
+    response = call(url, body, github.api_headers(_signed(connection)), final=())
+    token: Any = document(response).get("token")
     if not isinstance(token, str):
-        raise Away("GitHub gave no token.")
+        raise Away("GitHub did not return an installation token.")
     return token
 
 
@@ -116,7 +117,9 @@ def _signed(connection: GateConnection) -> str:
     try:
         return github.app_jwt(connection.account, load_credentials(connection))
     except github.InvalidAppKey as error:
-        raise Away(f"{connection.credentials} holds no private key of a GitHub App.") from error
+        raise Away(
+            f"The secret {connection.credentials} is not a valid GitHub App private key."
+        ) from error
 
 
 SYSTEM: Final = GitHub()

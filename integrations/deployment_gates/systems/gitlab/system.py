@@ -1,7 +1,8 @@
-"""GitLab's deployment approvals: a bot of ours is an approver of the protected environment.
+"""Gate adapter for GitLab deployment approvals, acting as a bot approver.
 
-docs.gitlab.com, "Deployments API": blocked deployments are listed, approved or rejected by
-``POST …/deployments/:id/approval``. The job does not start by itself then, so it is played.
+Source: docs.gitlab.com, "Deployments API". Blocked deployments are listed, then approved or
+rejected with ``POST …/deployments/:id/approval``. Approval does not start the job, so the adapter
+also plays it.
 """
 
 from collections.abc import Iterable
@@ -23,7 +24,7 @@ _MOST: Final = 50
 
 
 class GitLab(System):
-    """We ask what is blocked: older versions tell nobody."""
+    """Polls for blocked deployments, because older GitLab versions send no webhook for them."""
 
     name = "gitlab"
     title = "GitLab CI"
@@ -31,15 +32,17 @@ class GitLab(System):
     asks = True
 
     def questions(self, connection: GateConnection) -> Iterable[Question]:
-        """Return what is blocked."""
-        where = f"{self._project(connection)}/deployments?status=blocked&per_page={_MOST}"
-        found = document(self._call(connection, "GET", where, b""))
-        return [self._question(each) for each in found if isinstance(each, dict)]
+        """Return the project's blocked deployments."""
+        url = f"{self._project(connection)}/deployments?status=blocked&per_page={_MOST}"
+        deployments = document(self._call(connection, "GET", url, b""))
+        return [
+            self._question(deployment) for deployment in deployments if isinstance(deployment, dict)
+        ]
 
     def answer(
         self, connection: GateConnection, request: GateRequest, *, yes: bool, text: str
     ) -> None:
-        """Approve it and start its job, or reject it."""
+        """Approve the deployment and start its job, or reject it."""
         project = self._project(connection)
         if not (yes and request.answer.get("approved")):
             self._submit_decision(connection, request, yes=yes, text=text)
@@ -48,7 +51,7 @@ class GitLab(System):
             try:
                 self._call(connection, "POST", f"{project}/jobs/{int(job)}/play", {})
             except Refused:
-                return  # it runs already
+                return  # the job is already running
 
     def _submit_decision(
         self, connection: GateConnection, request: GateRequest, *, yes: bool, text: str
@@ -81,12 +84,14 @@ class GitLab(System):
     def _project(self, connection: GateConnection) -> str:
         return f"{connection.url}/api/v4/projects/{quote(connection.account, safe='')}"
 
-    def _call(self, connection: GateConnection, method: str, where: str, body: Any) -> Any:
+    def _call(self, connection: GateConnection, method: str, url: str, body: Any) -> Any:
         token = load_credentials(connection)
         if not token.isascii() or not token.isprintable():
-            raise Away(f"{connection.credentials} holds no token: it must be one line of ASCII.")
+            raise Away(
+                f"The secret {connection.credentials} is not a valid token. It must be one line of ASCII."
+            )
         headers = {"private-token": token}
-        return call(where, body, headers, method=method, final=(400, 404, 422), hidden=[token])
+        return call(url, body, headers, method=method, final=(400, 404, 422), hidden=[token])
 
 
 SYSTEM: Final = GitLab()

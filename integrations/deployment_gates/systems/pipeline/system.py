@@ -1,8 +1,8 @@
-"""Any pipeline that can ask by itself: an Argo CD PreSync job, a Jenkins stage, a shell.
+"""Gate adapter for any pipeline that calls the API, such as Argo CD, Jenkins or a script.
 
-It asks with an account's token and looks again until there is an answer, or it names an address that is
-called with the answer. Jenkins' webhook-step plugin gives one (github.com/jenkinsci/webhook-step-plugin): a
-POST with the bare token as Authorization; 202 says that the pipeline does not wait yet: it is called again.
+The pipeline authenticates with an API token and either polls or provides a callback path. Callbacks
+follow github.com/jenkinsci/webhook-step-plugin: a POST with the bare token as Authorization. HTTP
+202 means that the pipeline is not waiting yet, so the callback is retried.
 """
 
 from datetime import timedelta
@@ -17,35 +17,35 @@ from integrations.deployment_gates.system import System
 
 
 class Pipeline(System):
-    """Answers go to where the connection says, or wait to be read."""
+    """Sends decisions to the connection's URL, or lets the pipeline poll for them."""
 
     name = "pipeline"
-    title = "A pipeline"
+    title = "Generic pipeline"
     waits_for = timedelta(days=7)
     jobs_ask = True
 
-    def check(self, wanted: GateConnection) -> None:
-        """An address that is called needs its token."""
-        if bool(wanted.url) != bool(wanted.credentials):
+    def check(self, connection: GateConnection) -> None:
+        """Require the callback URL and its token together."""
+        if bool(connection.url) != bool(connection.credentials):
             raise InvalidInput.of(
-                "credentials", "Give both the address to call and the token for it, or neither."
+                "credentials", "Enter both the callback URL and its token, or neither."
             )
 
     def is_called(self, request: GateRequest) -> bool:
-        """Return whether it named where."""
+        """Return whether the pipeline provided a callback path."""
         return bool(request.answer.get("path") and request.connection.url)
 
     def answer(
         self, connection: GateConnection, request: GateRequest, *, yes: bool, text: str
     ) -> None:
-        """Call back."""
+        """Post the decision to the callback URL."""
         path = request.answer["path"]
         token = load_credentials(connection)
         body = {"decision": "approved" if yes else "rejected", "reasons": [text]}
-        where = f"{connection.url}/{str(path).lstrip('/')}"
-        answer = call(where, body, {"authorization": token}, hidden=[token])
-        if answer.status == HTTPStatus.ACCEPTED:
-            raise Away("The pipeline does not wait for the answer yet.", wait=10)
+        url = f"{connection.url}/{str(path).lstrip('/')}"
+        response = call(url, body, {"authorization": token}, hidden=[token])
+        if response.status == HTTPStatus.ACCEPTED:
+            raise Away("The pipeline is not waiting for the decision yet.", wait=10)
 
 
 SYSTEM: Final = Pipeline()

@@ -1,8 +1,8 @@
-"""Run tasks of HCP Terraform and Terraform Enterprise: a run asks before it goes on, and waits for an hour.
+"""Gate adapter for run tasks in HCP Terraform and Terraform Enterprise.
 
-developer.hashicorp.com, "Run tasks integration API": the call, its signature, and the PATCH that answers it.
-A run errors when it hears nothing for 10 minutes, or after 60. That a task is only being set up is told by
-the token ``test-token`` (github.com/hashicorp/terraform-run-task-scaffolding-go, ``sdk/api/structs.go``).
+Source: developer.hashicorp.com, "Run tasks integration API". A run fails after 10 minutes without
+an update, or after 60 minutes in total. Setup requests carry the token ``test-token``
+(github.com/hashicorp/terraform-run-task-scaffolding-go, ``sdk/api/structs.go``).
 """
 
 from collections.abc import Mapping
@@ -23,11 +23,11 @@ from releases.rows import address_of
 _LONGEST: Final = 1000
 _SETTING_UP: Final = "test-token"
 _OVER: Final = (401, 404, 422)
-"""The token is good for nothing any more, or the task has its result."""
+"""The token has expired, or the task already has a result."""
 
 
 class Terraform(System):
-    """It calls and lends a token, by which we tell it how things stand until there is an answer."""
+    """Receives webhooks and responds with the callback token that each one contains."""
 
     name = "terraform"
     title = "HCP Terraform"
@@ -40,56 +40,56 @@ class Terraform(System):
     def read(
         self, connection: GateConnection, headers: Mapping[str, str], body: bytes
     ) -> Question | None:
-        """Signed over the bytes as they came; without a key the header is empty."""
-        wanted = signature_of(connection, body, "sha512")
-        check_signature(wanted, headers.get("x-tfc-task-signature", ""), "X-TFC-Task-Signature")
-        asked = orjson.loads(body)
-        token = asked.get("access_token")
+        """Verify the signature of the raw body, which is empty without an HMAC key, and parse it."""
+        expected = signature_of(connection, body, "sha512")
+        check_signature(expected, headers.get("x-tfc-task-signature", ""), "X-TFC-Task-Signature")
+        payload = orjson.loads(body)
+        token = payload.get("access_token")
         if not token or token == _SETTING_UP:
             return None
-        where = str(asked["task_result_callback_url"])
-        check_address(connection, where)
+        callback_url = str(payload["task_result_callback_url"])
+        check_address(connection, callback_url)
         return Question(
-            external_id=str(asked["task_result_id"]),
+            external_id=str(payload["task_result_id"]),
             environment=connection.environment.name if connection.environment else "",
-            run=str(asked["run_id"]),
-            commit=commit_in(asked.get("vcs_commit_url")),
-            repository=repository_in(asked.get("vcs_commit_url")),
-            change_request=named_first(asked.get("run_message")),
-            link=str(asked.get("run_app_url") or ""),
-            answer={"url": where},
+            run=str(payload["run_id"]),
+            commit=commit_in(payload.get("vcs_commit_url")),
+            repository=repository_in(payload.get("vcs_commit_url")),
+            change_request=named_first(payload.get("run_message")),
+            link=str(payload.get("run_app_url") or ""),
+            answer={"url": callback_url},
             lent=token,
-            needless=_needless(asked),
+            needless=_needless(payload),
         )
 
     def note(self, connection: GateConnection, request: GateRequest, text: str) -> None:
-        """Say that it is still being decided."""
+        """Report that the task is still running."""
         self._tell(request, "running", text)
 
     def answer(
         self, connection: GateConnection, request: GateRequest, *, yes: bool, text: str
     ) -> None:
-        """Let the run go on, or fail the task."""
+        """Pass or fail the run task."""
         self._tell(request, "passed" if yes else "failed", text)
 
     def _tell(self, request: GateRequest, status: str, text: str) -> None:
         token = token_of(request)
-        said = {"status": status, "message": shortened(text, _LONGEST)}
+        attributes = {"status": status, "message": shortened(text, _LONGEST)}
         if request.change_request:
-            said["url"] = page(address_of(request.change_request.number))
+            attributes["url"] = page(address_of(request.change_request.number))
         headers = {
             "authorization": f"Bearer {token}",
             "content-type": "application/vnd.api+json",
         }
-        body = {"data": {"type": "task-results", "attributes": said}}
+        body = {"data": {"type": "task-results", "attributes": attributes}}
         call(request.answer["url"], body, headers, method="PATCH", hidden=[token], gone=_OVER)
 
 
-def _needless(asked: Mapping[str, Any]) -> str:
-    if asked.get("is_speculative") is True:
-        return "This plan is speculative: nothing is applied, so nothing has to be approved."
-    if asked.get("stage") == "post_apply":
-        return "It is applied already. Let the task run before the apply."
+def _needless(payload: Mapping[str, Any]) -> str:
+    if payload.get("is_speculative") is True:
+        return "This plan is speculative and applies nothing, so it needs no approval."
+    if payload.get("stage") == "post_apply":
+        return "The run has already been applied. Configure the run task to run before apply."
     return ""
 
 

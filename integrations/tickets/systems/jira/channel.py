@@ -1,7 +1,7 @@
-"""Jira: the issues that a release names show the change request and how it stands.
+"""Link change requests from the Jira issues that they mention.
 
-Remote issue links (developer.atlassian.com, "Jira REST API for Remote Issue Links"): the same ``globalId``
-again updates the link. Cloud and Data Center have it in version 2 of the API alike.
+Source: developer.atlassian.com, "Jira REST API for Remote Issue Links". Posting the same
+``globalId`` again updates the link. Cloud and Data Center both support it in API version 2.
 """
 
 import re
@@ -25,67 +25,74 @@ _MOST: Final = 20
 
 
 class Jira(Channel):
-    """Issues are named in the release's notes or the request's reason: ``PAY-123``."""
+    """Finds issue keys such as ``PAY-123`` in the release notes and the request's reason."""
 
     name = "jira"
     title = "Jira"
     help = (
-        "Give the site's address, and the name of the file with user:token of an account that may link "
-        "issues. Issues are found by their keys in the release's notes and in the reason."
+        "Enter the site URL and the name of a secret file that contains user:token for an "
+        "account that can link issues. Issue keys are read from the release notes and the change "
+        "request's reason."
     )
     position = 50
     needs = ("address", "secret")
     joins = False
 
-    def check(self, wanted: Subscription) -> None:
-        """An address that may be called."""
-        super().check(wanted)
+    def check(self, subscription: Subscription) -> None:
+        """Check that the outbound guard allows the URL."""
+        super().check(subscription)
         try:
-            check_url(wanted.address)
+            check_url(subscription.address)
         except OutgoingRefused as error:
             raise InvalidInput.of("address", error.sentence) from error
 
-    def place(self, to: Subscription) -> str:
-        """The site."""
-        return f"Jira at {to.address}"
+    def place(self, subscription: Subscription) -> str:
+        """Return the site URL."""
+        return f"Jira at {subscription.address}"
 
-    def send(self, to: Subscription, messages: Sequence[Message], *, joined_id: str) -> str:
-        """Link the change request in every issue, or bring the links up to date."""
+    def send(
+        self, subscription: Subscription, messages: Sequence[Message], *, joined_id: str
+    ) -> str:
+        """Create or update the remote link in each mentioned issue."""
         (message,) = messages
-        headers = {"authorization": authorization(self.secret_ref(to))}
-        site = to.address.rstrip("/")
-        if not message.thread:  # a test
+        headers = {"authorization": authorization(self.secret_ref(subscription))}
+        site = subscription.address.rstrip("/")
+        if not message.thread:  # a test message
             call(f"{site}/rest/api/2/myself", b"", headers, method="GET", final=())
-            return "Jira knows the account."
+            return "Authenticated with Jira."
         request = request_of(message)
         link, linked = link_to(request), []
         for key in issues_in(request):
             try:
-                where = f"{site}/rest/api/2/issue/{key}/remotelink"
-                call(where, link, headers, final=(400, 404), hidden=list(headers.values()))
+                url = f"{site}/rest/api/2/issue/{key}/remotelink"
+                call(url, link, headers, final=(400, 404), hidden=list(headers.values()))
             except Refused:
-                continue  # no issue, though it looks like one: UTF-8, SHA-256
+                continue  # not an issue key, such as UTF-8 or SHA-256
             linked.append(key)
-        return f"Linked in {', '.join(linked)}." if linked else "It names no issue."
+        return (
+            f"Linked in {', '.join(linked)}."
+            if linked
+            else "The change request mentions no Jira issue."
+        )
 
 
 def issues_in(request: ChangeRequest) -> list[str]:
-    """Return what looks like an issue's key; our own names are none."""
+    """Return the strings that look like issue keys, excluding change request labels."""
     text = f"{request.ticket} {request.release.version} {request.release.notes} {request.reason}"
-    found = dict.fromkeys(_KEY.findall(text))
-    return [key for key in found if not key.startswith("CR-")][:_MOST]
+    keys = dict.fromkeys(_KEY.findall(text))
+    return [key for key in keys if not key.startswith("CR-")][:_MOST]
 
 
 def link_to(request: ChangeRequest) -> dict[str, Any]:
-    """Return the link: struck through when the change request has ended."""
+    """Return the remote link, which Jira strikes through once the change request has ended."""
     state = request.get_state_display()
-    where = f"{request.release.version} to {request.environment.name}"
+    summary = f"{request.release.version} to {request.environment.name}"
     return {
         "globalId": name_of(request),
         "relationship": "is released by",
         "object": {
             "url": page(address_of(request.number)),
-            "title": f"{request.label}: {where}",
+            "title": f"{request.label}: {summary}",
             "summary": shortened(f"{state}. {request.reason}", 250),
             "status": {"resolved": request.state in FINAL, "icon": {"title": state}},
         },

@@ -1,6 +1,7 @@
-"""PagerDuty's change events: they ring nobody and stand beside incidents.
+"""PagerDuty change events, which appear next to incidents without paging anyone.
 
-github.com/PagerDuty/developer-docs, docs/events-API-v2: 202 takes it, 400 blames it, 429 asks for time.
+Source: github.com/PagerDuty/developer-docs, docs/events-API-v2. 202 means accepted, 400 invalid and
+429 rate-limited.
 """
 
 from collections.abc import Sequence
@@ -22,39 +23,41 @@ _LONGEST: Final = 1024
 
 
 class PagerDuty(Channel):
-    """Choose deployed and failed: who is woken at night sees at once what changed."""
+    """Shows on-call responders what changed. Most useful with the deployed and failed events."""
 
     name = "pagerduty"
     title = "PagerDuty"
     help = (
-        "Name the file with the integration key of a service's Events API v2. Leave the address empty, "
-        "unless your account lives in another region."
+        "Enter the name of a secret file that contains a service's Events API v2 integration "
+        "key. Leave the address empty unless your account is in another region."
     )
     position = 70
     needs = ("secret",)
     takes = ("address",)
     joins = False
 
-    def check(self, wanted: Subscription) -> None:
-        """An address that may be called, if there is one."""
-        super().check(wanted)
+    def check(self, subscription: Subscription) -> None:
+        """Check that the outbound guard allows the URL."""
+        super().check(subscription)
         try:
-            check_url(wanted.address or EVENTS)
+            check_url(subscription.address or EVENTS)
         except OutgoingRefused as error:
             raise InvalidInput.of("address", error.sentence) from error
 
-    def secret_ref(self, to: Subscription) -> SecretRef:
+    def secret_ref(self, subscription: Subscription) -> SecretRef:
         """Without an address, the key goes to PagerDuty's default region."""
-        return replace(super().secret_ref(to), url=to.address or EVENTS)
+        return replace(super().secret_ref(subscription), url=subscription.address or EVENTS)
 
-    def place(self, to: Subscription) -> str:
-        """The name of the file says which service it is."""
-        return f"PagerDuty ({to.secret})"
+    def place(self, subscription: Subscription) -> str:
+        """Identify the service by the secret's name."""
+        return f"PagerDuty ({subscription.secret})"
 
-    def send(self, to: Subscription, messages: Sequence[Message], *, joined_id: str) -> str:
+    def send(
+        self, subscription: Subscription, messages: Sequence[Message], *, joined_id: str
+    ) -> str:
         """Send a change event."""
         (message,) = messages
-        key = load_secret(self.secret_ref(to))
+        key = load_secret(self.secret_ref(subscription))
         event = {
             "routing_key": key,
             "payload": {
@@ -65,9 +68,9 @@ class PagerDuty(Channel):
             },
             "links": [{"href": message.url, "text": message.action}],
         }
-        where = f"{(to.address or EVENTS).rstrip('/')}/v2/change/enqueue"
-        call(where, event, hidden=[key])
-        return "PagerDuty took it."
+        url = f"{(subscription.address or EVENTS).rstrip('/')}/v2/change/enqueue"
+        call(url, event, hidden=[key])
+        return "Accepted by PagerDuty."
 
 
 CHANNEL: Final = PagerDuty()

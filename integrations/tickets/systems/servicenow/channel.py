@@ -1,8 +1,8 @@
-"""ServiceNow: a change for each change request, with its news as work notes.
+"""Mirror each change request as a ServiceNow change, with updates as work notes.
 
-Change Management API (``/api/sn_chg_rest/change``) and Table API. Columns, choices and which state may follow
-which differ per installation: whoever subscribes maps our facts to their columns, and a change that they do
-not let us close stays open with a note.
+Uses the Change Management API (``/api/sn_chg_rest/change``) and the Table API. Columns, choices and
+state transitions vary by instance, so subscribers map values to their own columns. A change that
+cannot be closed stays open with a note.
 """
 
 import re
@@ -40,77 +40,85 @@ _CANCELS: Final = frozenset(
 
 
 class ServiceNow(Channel):
-    """We decide, and they get a record that leads back here."""
+    """Records changes in ServiceNow. The decision stays in Gatehouse."""
 
     name = "servicenow"
     title = "ServiceNow"
     help = (
-        "Give the instance's address, and the name of the file with user:password of an account with the "
-        "role sn_change_write. Columns that your changes must have go into the options; the test says what "
-        "would be sent."
+        "Enter the instance URL and the name of a secret file that contains user:password for an "
+        "account with the sn_change_write role. Add mandatory columns as options. A test message "
+        "lists the columns that would be sent."
     )
     position = 60
     needs = ("address", "secret")
     joins = False
     takes_options = True
 
-    def check(self, wanted: Subscription) -> None:
-        """Columns and facts that there are."""
-        super().check(wanted)
+    def check(self, subscription: Subscription) -> None:
+        """Check the URL, the column names and their placeholders."""
+        super().check(subscription)
         try:
-            check_url(wanted.address)
+            check_url(subscription.address)
         except OutgoingRefused as error:
             raise InvalidInput.of("address", error.sentence) from error
-        for column, value in wanted.options.items():
+        for column, value in subscription.options.items():
             if not _COLUMN.fullmatch(column):
                 raise InvalidInput.of(
-                    "options", f"{column!r:.80} is no column: use its name, not its label."
+                    "options",
+                    f"{column!r:.80} is not a valid column. Use the column's name, not its label.",
                 )
             _check_words(column, value)
 
-    def place(self, to: Subscription) -> str:
-        """The instance."""
-        return f"ServiceNow at {to.address}"
+    def place(self, subscription: Subscription) -> str:
+        """Return the instance URL."""
+        return f"ServiceNow at {subscription.address}"
 
-    def send(self, to: Subscription, messages: Sequence[Message], *, joined_id: str) -> str:
-        """Make the change, or write into it what is new."""
+    def send(
+        self, subscription: Subscription, messages: Sequence[Message], *, joined_id: str
+    ) -> str:
+        """Create the change if necessary, then add a work note or close it."""
         (message,) = messages
-        instance = Instance(to, self.secret_ref(to))
+        instance = Instance(subscription, self.secret_ref(subscription))
         if not message.thread:
             instance.find("gatehouse:none")
-            columns = ", ".join(sorted(columns_of(to.options, dict.fromkeys(FACTS, "…"))))
-            return f"ServiceNow knows the account. A change gets: {columns}."
+            columns = ", ".join(sorted(columns_of(subscription.options, dict.fromkeys(FACTS, "…"))))
+            return f"Authenticated with ServiceNow. New changes will have these columns: {columns}."
         request = request_of(message)
-        there = instance.find(name_of(request)) or instance.create(request)
-        news = f"{message.title}\n{message.text}\n{message.url}"
-        if end := end_of(ChangeRequestState(request.state), news):
+        change = instance.find(name_of(request)) or instance.create(request)
+        note = f"{message.title}\n{message.text}\n{message.url}"
+        if closing := end_of(ChangeRequestState(request.state), note):
             try:
-                instance.write(there["sys_id"], end)
-            except Refused as refused:
-                instance.write(there["sys_id"], {"work_notes": news})
-                return f"{there['number']} has a note. It could not be closed: {refused.sentence}"
-            ended = "canceled" if end["state"] == _CANCELED else "closed"
-            return f"{there['number']} is {ended}."
-        instance.write(there["sys_id"], {"work_notes": news})
-        return f"{there['number']} has a note."
+                instance.write(change["sys_id"], closing)
+            except Refused as error:
+                instance.write(change["sys_id"], {"work_notes": note})
+                return f"Added a work note to {change['number']}, but could not close it: {error.sentence}"
+            ended = "canceled" if closing["state"] == _CANCELED else "closed"
+            return f"{change['number']} is {ended}."
+        instance.write(change["sys_id"], {"work_notes": note})
+        return f"Added a work note to {change['number']}."
 
 
-def end_of(state: ChangeRequestState, news: str) -> dict[str, Any]:
-    """Return what ends the change: closed after it was carried out, canceled when it never will be."""
-    if closes := _CLOSES.get(state):
-        return {"state": _CLOSED, "close_code": closes, "close_notes": news}
-    return {"state": _CANCELED, "work_notes": news} if state in _CANCELS else {}
+def end_of(state: ChangeRequestState, note: str) -> dict[str, Any]:
+    """Return the columns that close or cancel the change; empty if it stays open."""
+    if close_code := _CLOSES.get(state):
+        return {"state": _CLOSED, "close_code": close_code, "close_notes": note}
+    return {"state": _CANCELED, "work_notes": note} if state in _CANCELS else {}
 
 
 def _check_words(column: str, value: str) -> None:
     try:
-        words = {word for _, word, _, _ in Formatter().parse(value) if word is not None}
+        placeholders = {
+            placeholder
+            for _, placeholder, _, _ in Formatter().parse(value)
+            if placeholder is not None
+        }
     except ValueError:
-        words = {"{"}
-    if unknown := words - set(FACTS):
-        known = ", ".join(f"{{{word}}}" for word in FACTS)
+        placeholders = {"{"}
+    if unknown := placeholders - set(FACTS):
+        supported = ", ".join(f"{{{placeholder}}}" for placeholder in FACTS)
         raise InvalidInput.of(
-            "options", f"{column}: there is no {{{min(unknown)}}}. There are {known}."
+            "options",
+            f"Unknown placeholder {{{min(unknown)}}} in {column}. Use one of {supported}.",
         )
 
 

@@ -1,6 +1,6 @@
-"""Calls of an instance of ServiceNow: the Change Management API and the Table API.
+"""Client for ServiceNow's Change Management API and Table API.
 
-A column's name is the same everywhere, its choices differ per installation.
+Column names are the same on all instances, but their choices vary.
 """
 
 from collections.abc import Mapping, Sequence
@@ -20,51 +20,53 @@ from releases.rows import address_of
 
 FACTS: Final = ("change_request", "project", "environment", "release", "reason", "url")
 BEGINS_IN: Final = "begins_in"
-"""Among the options no column: the state in which a change begins, where the instance decides."""
+"""An option that is not a column: the ticket state that allows a change to start."""
 
 
 class Instance:
-    """Whom a subscription names, and as whom it calls."""
+    """Calls the ServiceNow instance of a subscription."""
 
-    def __init__(self, to: Subscription, secret: SecretRef) -> None:
-        self._to, self._site = to, to.address.rstrip("/")
+    def __init__(self, subscription: Subscription, secret: SecretRef) -> None:
+        self._to, self._site = subscription, subscription.address.rstrip("/")
         self._headers = {"authorization": authorization(secret), "accept": "application/json"}
 
     def find(self, name: str) -> dict[str, str] | None:
-        """Return the change that has our name, also one whose creation was never answered."""
+        """Find a change by correlation ID, even if the response to its creation was lost."""
         query = f"sysparm_query=correlation_id={quote(name)}&sysparm_fields=sys_id,number&sysparm_limit=1"
-        found = self._call("GET", f"/api/now/table/change_request?{query}", b"")
-        return found[0] if isinstance(found, list) and found else None
+        changes = self._call("GET", f"/api/now/table/change_request?{query}", b"")
+        return changes[0] if isinstance(changes, list) and changes else None
 
     def create(self, request: ChangeRequest) -> dict[str, str]:
-        """Make the change; return its id there and its number."""
+        """Create the change and return its ``sys_id`` and number."""
         kind = "emergency" if request.kind == ChangeKind.EMERGENCY else "normal"
         columns = columns_of(self._to.options, facts_of(request))
         body = {**columns, "correlation_id": name_of(request), "correlation_display": "Gatehouse"}
-        made = self._call("POST", f"/api/sn_chg_rest/change/{kind}", body)
+        created = self._call("POST", f"/api/sn_chg_rest/change/{kind}", body)
         try:
-            return {name: str(made[name]["value"]) for name in ("sys_id", "number")}
+            return {name: str(created[name]["value"]) for name in ("sys_id", "number")}
         except (KeyError, TypeError) as error:
-            raise Away("ServiceNow did not say which change it made.") from error
+            raise Away("The ServiceNow response does not identify the created change.") from error
 
     def states(self, names: Sequence[str]) -> dict[str, dict[str, dict[str, str]]]:
-        """Return by our names what it has of them: each column with its value and the label of that."""
-        # The operator IN of encoded queries: no space around it, commas between.
+        """Return changes by correlation ID, each column with its value and display value."""
+        # The IN operator of encoded queries takes comma-separated values without spaces.
         query = f"sysparm_query=correlation_idIN{quote(','.join(names))}&sysparm_display_value=all"
         query += f"&sysparm_fields=number,state,correlation_id&sysparm_limit={len(names)}"
-        found = self._call("GET", f"/api/now/table/change_request?{query}", b"")
+        changes = self._call("GET", f"/api/now/table/change_request?{query}", b"")
         try:
-            return {each["correlation_id"]["value"]: each for each in found}
+            return {change["correlation_id"]["value"]: change for change in changes}
         except (KeyError, TypeError) as error:
-            raise Away("ServiceNow did not say what state its changes are in.") from error
+            raise Away(
+                "The ServiceNow response does not include the states of the changes."
+            ) from error
 
     def write(self, sys_id: str, columns: Mapping[str, Any]) -> None:
-        """Change some columns of a change."""
+        """Update columns of a change."""
         self._call("PATCH", f"/api/sn_chg_rest/change/{quote(sys_id, safe='')}", dict(columns))
 
     def _call(self, method: str, path: str, body: Any) -> Any:
         hidden = [self._headers["authorization"]]
-        answer = call(
+        response = call(
             f"{self._site}{path}",
             body,
             self._headers,
@@ -73,14 +75,16 @@ class Instance:
             hidden=hidden,
         )
         try:
-            return orjson.loads(answer.content).get("result")
+            return orjson.loads(response.content).get("result")
         except (orjson.JSONDecodeError, AttributeError) as error:
-            # An instance that sleeps answers 200 with a page.
-            raise Away("This is no answer of ServiceNow's API. Is the instance awake?") from error
+            # A hibernating instance returns an HTML page with status 200.
+            raise Away(
+                "The response is not from the ServiceNow API. Check that the instance is not hibernating."
+            ) from error
 
 
 def facts_of(request: ChangeRequest) -> dict[str, str]:
-    """Return what may stand in a column."""
+    """Return the placeholder values for column templates."""
     return {
         "change_request": request.label,
         "project": request.project.name,
@@ -91,14 +95,14 @@ def facts_of(request: ChangeRequest) -> dict[str, str]:
     }
 
 
-def columns_of(options: Mapping[str, str], facts: Mapping[str, str]) -> dict[str, str]:
-    """Return what a change gets: our usual columns, and theirs over them."""
-    usual = {
+def columns_of(options: Mapping[str, str], values: Mapping[str, str]) -> dict[str, str]:
+    """Return the default columns, overridden by the subscription's options."""
+    defaults = {
         "short_description": "{change_request}: {release} to {environment} ({project})",
         "description": "{reason}\n\n{url}",
     }
     return {
-        column: shortened(value.format_map(facts), 4000)
-        for column, value in {**usual, **options}.items()
+        column: shortened(value.format_map(values), 4000)
+        for column, value in {**defaults, **options}.items()
         if column != BEGINS_IN
     }

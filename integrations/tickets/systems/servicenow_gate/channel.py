@@ -1,8 +1,8 @@
-"""ServiceNow as the one who decides when a change begins.
+"""Use ServiceNow as an external approval gate.
 
-Their change is made when people here are asked to sign, so that both decide at the same time. Ours begins
-when everybody has signed and theirs is in the state *Implement*. That is its label in an instance as it is
-delivered; others name theirs among the options.
+The ServiceNow change is created when approvals are requested, so both reviews run in parallel.
+Deployment starts once the request is approved and the change is in the *Implement* state. That is
+the default label; an option can name another state.
 """
 
 from collections.abc import Mapping, Sequence
@@ -21,39 +21,46 @@ _IMPLEMENT: Final = "Implement"
 
 
 class ServiceNowGate(ServiceNow, DecidingChannel):
-    """The record that the other channel keeps there, and its state holds the start."""
+    """Mirrors changes like ``ServiceNow``, and blocks the start until their state allows it."""
 
     name = "servicenow-gate"
-    title = "ServiceNow, which decides when a change begins"
+    title = "ServiceNow (approval gate)"
     system = "ServiceNow"
     help = (
-        f"{ServiceNow.help} A change here begins when theirs is in the state Implement; {BEGINS_IN} among "
-        "the options names another one. Rollbacks and emergencies do not wait."
+        f"{ServiceNow.help} Deployment starts when the ServiceNow change is in the Implement "
+        f"state. Use the {BEGINS_IN} option to choose another state. Rollbacks and emergency "
+        "changes do not wait."
     )
     position = 61
 
-    def send(self, to: Subscription, messages: Sequence[Message], *, joined_id: str) -> str:
-        """Tell it, and never take an answer for the end: nothing would wait for it any more."""
+    def send(
+        self, subscription: Subscription, messages: Sequence[Message], *, joined_id: str
+    ) -> str:
+        """Send the update, but never end the subscription, which would remove the gate."""
         try:
-            return super().send(to, messages, joined_id=joined_id)
-        except Gone as gone:
-            raise Away(gone.sentence) from gone
+            return super().send(subscription, messages, joined_id=joined_id)
+        except Gone as error:
+            raise Away(error.sentence) from error
 
-    def ask(self, to: Subscription, requests: Sequence[ChangeRequest]) -> Mapping[int, Said]:
-        """Read the states of their changes."""
-        instance = Instance(to, self.secret_ref(to))
-        begins_in = to.options.get(BEGINS_IN, _IMPLEMENT).strip().casefold()
-        found = instance.states([name_of(each) for each in requests])
-        said = {}
+    def ask(
+        self, subscription: Subscription, requests: Sequence[ChangeRequest]
+    ) -> Mapping[int, Said]:
+        """Fetch the states of the ServiceNow changes, creating missing ones."""
+        client = Instance(subscription, self.secret_ref(subscription))
+        start_state = subscription.options.get(BEGINS_IN, _IMPLEMENT).strip().casefold()
+        changes = client.states([name_of(request) for request in requests])
+        statuses = {}
         for request in requests:
-            if there := found.get(name_of(request)):
-                label, value = (str(there["state"][key]) for key in ("display_value", "value"))
-                lets = begins_in in {label.casefold(), value.casefold()}
-                said[request.pk] = Said(str(there["number"]["value"]), label, lets_begin=lets)
+            if change := changes.get(name_of(request)):
+                label, value = (str(change["state"][key]) for key in ("display_value", "value"))
+                allows_start = start_state in {label.casefold(), value.casefold()}
+                statuses[request.pk] = Said(
+                    str(change["number"]["value"]), label, lets_begin=allows_start
+                )
             else:
-                made = instance.create(request)
-                said[request.pk] = Said(made["number"], "new", lets_begin=False)
-        return said
+                created = client.create(request)
+                statuses[request.pk] = Said(created["number"], "new", lets_begin=False)
+        return statuses
 
 
 CHANNEL: Final = ServiceNowGate()
