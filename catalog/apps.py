@@ -1,4 +1,4 @@
-"""The nouns under everything: projects, people and roles, environments, artifacts."""
+"""The catalog app: projects, environments, artifacts, users and roles."""
 
 from django.apps import AppConfig
 

@@ -1,10 +1,10 @@
-"""What can happen to the nouns of the catalog, each with its sentence."""
+"""Audit event types of the catalog app and their description templates."""
 
 from audit.names import EventName
 
 
 class CatalogEvent(EventName):
-    """Events of projects, people, environments, artifacts and tokens."""
+    """Events about projects, users, environments, artifacts and tokens."""
 
     PROJECT_CREATED = (
         "catalog.project_created",
@@ -46,10 +46,10 @@ class CatalogEvent(EventName):
     ENVIRONMENT_RETIRED = "catalog.environment_retired", "{actor} retired the environment {object}."
     ENVIRONMENT_REINSTATED = (
         "catalog.environment_reinstated",
-        "{actor} brought the environment {object} back into use.",
+        "{actor} restored the environment {object}.",
     )
     PROJECT_ARCHIVED = "catalog.project_archived", "{actor} archived the project {object}."
-    PROJECT_UNARCHIVED = "catalog.project_unarchived", "{actor} brought the project {object} back."
+    PROJECT_UNARCHIVED = "catalog.project_unarchived", "{actor} restored the project {object}."
     PERSON_CREATED = "catalog.person_created", "{actor} created the account of {person}."
     PERSON_CHANGED = "catalog.person_changed", "{actor} changed the account of {person}: {what}."
     PERSON_DEACTIVATED = (
@@ -62,19 +62,19 @@ class CatalogEvent(EventName):
     )
     IDENTITY_ADDED = (
         "catalog.identity_added",
-        "{actor} noted that {person} is also known as {identity}.",
+        "{actor} linked the identity {identity} to {person}.",
     )
     AUTHORS_ADDED = (
         "catalog.authors_added",
-        "{actor} said who else wrote {object}: {authors}.",
+        "{actor} added authors to {object}: {authors}.",
     )
     IDENTITY_REMOVED = (
         "catalog.identity_removed",
-        "{actor} noted that {person} is no longer known as {identity}.",
+        "{actor} unlinked the identity {identity} from {person}.",
     )
     PORTAL_PERMISSIONS_CHANGED = (
         "catalog.portal_permissions_changed",
-        "{actor} gave {person} these portal permissions: {what}.",
+        "{actor} set the global permissions of {person}: {what}.",
     )
     SIGNED_IN = "catalog.signed_in", "{actor} signed in."
     SIGN_IN_FAILED = "catalog.sign_in_failed", "A sign-in as {tried} failed."
@@ -89,21 +89,24 @@ class CatalogEvent(EventName):
     ROLE_CHANGED = "catalog.role_changed", "{actor} changed the role {object}: {what}."
     MEMBERSHIP_GIVEN = (
         "catalog.membership_given",
-        "{actor} gave {member} the role {role} in {project}{limits}.",
+        "{actor} assigned {member} the role {role} in {project}{limits}.",
     )
     MEMBERSHIP_ENDED = (
         "catalog.membership_ended",
-        "{actor} ended the role {role} of {member} in {project}.",
+        "{actor} removed the role {role} from {member} in {project}.",
     )
     MEMBERSHIP_EXPIRED = (
         "catalog.membership_expired",
-        "The role {role} of {member} in {project} ran out.",
+        "The role {role} of {member} in {project} expired.",
     )
-    ABSENCE_ANNOUNCED = "catalog.absence_announced", "{actor} said that {object} is away: {when}."
+    ABSENCE_ANNOUNCED = (
+        "catalog.absence_announced",
+        "{actor} added an absence for {object}: {when}.",
+    )
     ABSENCE_ENDED = "catalog.absence_ended", "{actor} ended an absence of {object}."
     DEPUTY_NAMED = (
         "catalog.deputy_named",
-        "{actor} named a deputy in the role {role} in {project}: {member}.",
+        "{actor} assigned a delegate for the role {role} in {project}: {member}.",
     )
     SERVICE_ACCOUNT_CREATED = (
         "catalog.service_account_created",
@@ -120,7 +123,7 @@ class CatalogEvent(EventName):
     TOKEN_REVOKED = "catalog.token_revoked", "{actor} revoked the token {object}… of {account}."
     UNDER_WAY_STOPPED = (
         "catalog.under_way_stopped",
-        "{actor} stopped what {account} had set in motion: {what}.",
+        "{actor} stopped pending work started by {account}: {what}.",
     )
     ARTIFACT_DECLARED = (
         "catalog.artifact_declared",

@@ -1,44 +1,39 @@
-"""What one account may do to another one: what no permission says by itself (docs/adr/0008)."""
+"""Rules for managing other accounts that permissions alone do not express (docs/adr/0008)."""
 
 from catalog.errors import InvalidInput, NotPermitted, WrongMoment
 from catalog.models import User
 from catalog.permissions import administers
 
 
-def require_superuser(by: User, what: str) -> None:
-    """Refuse everybody but a superuser (and the machine's own command line).
-
-    Raises:
-        NotPermitted: ``by`` is neither.
-    """
+def require_superuser(by: User, action: str) -> None:
+    """Raise ``NotPermitted`` unless ``by`` is a superuser or the system user."""
     if not administers(by):
-        raise NotPermitted(f"Only a superuser may {what}.")
+        raise NotPermitted(f"Only a superuser can {action}.")
 
 
 def require_authority_over(person: User, by: User) -> None:
-    """Let a superuser's account be changed by superusers only, lest managing people make one.
+    """Check that ``by`` can change this user's account.
+
+    Only superusers can change a superuser. Otherwise ``manage_people`` would allow privilege
+    escalation.
 
     Raises:
-        NotPermitted: the person is a superuser and ``by`` is not.
-        InvalidInput: the account is no person's.
-        WrongMoment: its personal data was erased.
+        NotPermitted: the user is a superuser and ``by`` is not.
+        InvalidInput: the account is a service account or the system user.
+        InvalidState: the user's personal data was erased.
     """
     if not person.is_person:
-        raise InvalidInput.of("user", f"{person.username} is no person's account.")
+        raise InvalidInput.of("user", f"{person.username} is not a personal account.")
     if person.is_superuser:
         require_superuser(by, "change the account of a superuser")
     if person.erased_at:
         raise WrongMoment(
-            f"The personal data of {person.pseudonym} was erased on {person.erased_at:%d %B %Y}. The account "
-            "stays as it is: a pseudonym that decisions point to. Whoever comes back gets a new account."
+            f"Cannot change {person.pseudonym} because its personal data was erased on "
+            f"{person.erased_at:%d %B %Y}. Create a new account for a returning user."
         )
 
 
-def refuse_oneself(person: User, by: User, what: str) -> None:
-    """Refuse what nobody but a superuser may do to the own account.
-
-    Raises:
-        NotPermitted: ``by`` is the person.
-    """
+def refuse_oneself(person: User, by: User, action: str) -> None:
+    """Raise ``NotPermitted`` if users act on their own account, unless they are superusers."""
     if person.pk == by.pk and not administers(by):
-        raise NotPermitted(f"You may not {what}; somebody else with the same permission may.")
+        raise NotPermitted(f"You cannot {action}. Ask another user with the same permission.")

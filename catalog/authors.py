@@ -1,4 +1,4 @@
-"""The authors of a version, as CI tells of them."""
+"""Validate and normalize the authors that CI reports for an artifact version."""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -10,81 +10,83 @@ from catalog.validation import Complaints, check_text
 MOST_AUTHORS: Final = 500
 _KNOWN: Final = ("name", "email", "login")
 MLFLOW: Final = "mlflow"
-"""An author's name in MLflow; only the sync with MLflow says it."""
+"""Key for an author's MLflow username. Only the MLflow sync sets it."""
 BEFORE_START: Final = "before_start"
 """Marks an author whose commits all precede the repository's starting commit."""
 _LONGEST: Final = 254
 
-# As git writes people: Dana Doe <dana@example.com>.
+# Git's author format: Dana Doe <dana@example.com>.
 _IN_BRACKETS: Final = re.compile(r"(?P<name>[^<>]*)<\s*(?:mailto:)?(?P<email>[^<>]*?)\s*>\s*")
 
-# Source hosts hide addresses behind the login: ID+LOGIN@users.noreply.github.com (GitHub's guide on commit
-# e-mail addresses; LOGIN alone before 2017), ID-LOGIN@users.noreply.gitlab.com (GitLab's source,
-# lib/gitlab/private_commit_email.rb).
+# Git providers issue private commit addresses that contain the login:
+# ID+LOGIN@users.noreply.github.com (GitHub's guide to commit email addresses; only LOGIN before
+# 2017) and ID-LOGIN@users.noreply.gitlab.com (GitLab's lib/gitlab/private_commit_email.rb).
 _HIDDEN: Final = re.compile(
     r"(?:\d+\+)?(?P<github>[^@+]+)@users\.noreply\.github\..+|\d+[+-](?P<other>[^@]+)@users\.noreply\..+"
 )
 
 
 def cleaned(author: Mapping[str, str]) -> dict[str, str]:
-    """Return the author with a bare address, also where it came as "Dana Doe <dana@example.com>"."""
-    clean = {part: value.strip() for part, value in author.items() if value.strip()}
-    for part in ("name", "email"):
-        found = _IN_BRACKETS.fullmatch(clean.get(part, ""))
-        if found is None or not found["email"]:
+    """Strip whitespace and split "Dana Doe <dana@example.com>" into name and email."""
+    normalized = {field: value.strip() for field, value in author.items() if value.strip()}
+    for field in ("name", "email"):
+        match = _IN_BRACKETS.fullmatch(normalized.get(field, ""))
+        if match is None or not match["email"]:
             continue
-        clean.pop(part)
-        clean.setdefault("email", found["email"])
-        if name := found["name"].strip(' "\t'):
-            clean.setdefault("name", name)
-    return clean
+        normalized.pop(field)
+        normalized.setdefault("email", match["email"])
+        if name := match["name"].strip(' "\t'):
+            normalized.setdefault("name", name)
+    return normalized
 
 
 def login_in(email: str) -> str:
-    """Return the login behind an address that a source host made up to hide the real one; else nothing."""
-    found = _HIDDEN.fullmatch(email.lower())
-    return (found["github"] or found["other"]) if found else ""
+    """Return the login in a Git provider's no-reply address, or an empty string."""
+    match = _HIDDEN.fullmatch(email.lower())
+    return (match["github"] or match["other"]) if match else ""
 
 
-def check_authors(given: Any) -> tuple[list[dict[str, str]], Complaints]:
-    """Return the authors with their known, non-empty members, and what is wrong with them."""
-    if not isinstance(given, Sequence) or isinstance(given, str | bytes):
-        return [], {"authors": ["This must be a list of authors."]}
-    if len(given) > MOST_AUTHORS:
-        return [], {"authors": [f"At most {MOST_AUTHORS} authors; these are {len(given)}."]}
+def check_authors(value: Any) -> tuple[list[dict[str, str]], Complaints]:
+    """Return the normalized, deduplicated authors and any validation errors."""
+    if not isinstance(value, Sequence) or isinstance(value, str | bytes):
+        return [], {"authors": ["Expected a list of authors."]}
+    if len(value) > MOST_AUTHORS:
+        return [], {"authors": [f"Too many authors: {len(value)}. The limit is {MOST_AUTHORS}."]}
     authors: list[dict[str, str]] = []
-    complaints: Complaints = {}
-    for number, author in enumerate(given):
+    errors: Complaints = {}
+    for index, author in enumerate(value):
         try:
             authors.append(_author(author))
         except InvalidInput as error:
-            complaints[f"authors[{number}]"] = [error.sentence]
-    return [each for number, each in enumerate(authors) if each not in authors[:number]], complaints
+            errors[f"authors[{index}]"] = [error.sentence]
+    return [entry for index, entry in enumerate(authors) if entry not in authors[:index]], errors
 
 
 def in_words(authors: Sequence[Mapping[str, str]]) -> str:
-    """Return the authors in one line."""
+    """Format the authors as one line."""
     return ", ".join(
-        " ".join(author[part] for part in (*_KNOWN, "mlflow") if part in author)
+        " ".join(author[field] for field in (*_KNOWN, "mlflow") if field in author)
         for author in authors
     )
 
 
-def _author(given: Any) -> dict[str, str]:
-    if not isinstance(given, Mapping):
-        raise InvalidInput.of("author", "An author is an object with name, email or login.")
-    if unknown := [str(key) for key in given if key not in _KNOWN]:
+def _author(value: Any) -> dict[str, str]:
+    if not isinstance(value, Mapping):
         raise InvalidInput.of(
-            "author", f"{', '.join(unknown)}: an author has name, email and login only."
+            "author", "Each author must be an object with a name, email or login."
+        )
+    if unknown := [str(key) for key in value if key not in _KNOWN]:
+        raise InvalidInput.of(
+            "author", f"Unknown author fields: {', '.join(unknown)}. Use name, email and login."
         )
     author = {
-        part: check_text(part, given[part], longest=_LONGEST)
-        for part in _KNOWN
-        if given.get(part) is not None
+        field: check_text(field, value[field], longest=_LONGEST)
+        for field in _KNOWN
+        if value.get(field) is not None
     }
     author = cleaned(author)
     if not author:
-        raise InvalidInput.of("author", "An author needs a name, an email or a login.")
+        raise InvalidInput.of("author", "Each author needs a name, email or login.")
     if "email" in author and "@" not in author["email"]:
-        raise InvalidInput.of("author", f"{author['email']!r} is no e-mail address.")
+        raise InvalidInput.of("author", f"{author['email']!r} is not a valid email address.")
     return author

@@ -1,4 +1,4 @@
-"""Who is meant by a name that somebody typed."""
+"""Look up users by a name entered in a form."""
 
 from typing import TYPE_CHECKING
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 def called(name: str) -> "QuerySet[User]":
-    """Return the accounts of that user name or full name, however it is capitalised."""
-    parts = Concat("first_name", Value(" "), "last_name")
-    named = Q(username__iexact=name) | Q(full_name__iexact=name) | Q(parts__iexact=name)
-    return User.objects.alias(parts=parts).filter(named)
+    """Return the users with this username or full name, ignoring case."""
+    combined_name = Concat("first_name", Value(" "), "last_name")
+    condition = Q(username__iexact=name) | Q(full_name__iexact=name) | Q(parts__iexact=name)
+    return User.objects.alias(parts=combined_name).filter(condition)

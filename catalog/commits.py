@@ -1,4 +1,4 @@
-"""The commits of a version, as CI tells of them."""
+"""Validate the commits that CI reports for an artifact version."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -10,27 +10,27 @@ MOST_COMMITS: Final = 500
 _LONGEST_TITLE: Final = 300
 
 
-def check_commits(given: Any) -> tuple[list[dict[str, str]], Complaints]:
-    """Return the commits, the newest first, and what is wrong with them."""
-    if not isinstance(given, Sequence) or isinstance(given, str | bytes):
-        return [], {"commits": ["This must be a list of commits."]}
-    if len(given) > MOST_COMMITS:
+def check_commits(value: Any) -> tuple[list[dict[str, str]], Complaints]:
+    """Return the commits, newest first, and any validation errors."""
+    if not isinstance(value, Sequence) or isinstance(value, str | bytes):
+        return [], {"commits": ["Expected a list of commits."]}
+    if len(value) > MOST_COMMITS:
         return [], {
-            "commits": [f"At most {MOST_COMMITS} commits, the newest; these are {len(given)}."]
+            "commits": [f"Too many commits: {len(value)}. Send only the newest {MOST_COMMITS}."]
         }
     commits: list[dict[str, str]] = []
-    for number, commit in enumerate(given):
+    for index, commit in enumerate(value):
         try:
             commits.append(_commit(commit))
         except InvalidInput as error:
-            return [], {f"commits[{number}]": [error.sentence]}
+            return [], {f"commits[{index}]": [error.sentence]}
     return commits, {}
 
 
-def _commit(given: Any) -> dict[str, str]:
-    if not isinstance(given, Mapping) or given.keys() != {"id", "title"}:
-        raise InvalidInput.of("commit", "A commit is an object with id and title.")
+def _commit(value: Any) -> dict[str, str]:
+    if not isinstance(value, Mapping) or value.keys() != {"id", "title"}:
+        raise InvalidInput.of("commit", "Each commit must be an object with an id and a title.")
     return {
-        "id": check_text("id", given["id"], longest=64),
-        "title": check_text("title", given["title"], longest=_LONGEST_TITLE),
+        "id": check_text("id", value["id"], longest=64),
+        "title": check_text("title", value["title"], longest=_LONGEST_TITLE),
     }

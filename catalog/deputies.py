@@ -1,6 +1,6 @@
-"""A deputy's membership begins and ends with the absence, and with the role that it stands for.
+"""Start and end delegates' memberships to match the absence and the delegated role.
 
-These are no actions: an action calls them inside its own transaction, with the projects locked.
+Actions call these functions inside their own transaction, with the projects locked.
 """
 
 from django.db.models import Q, QuerySet
@@ -15,7 +15,8 @@ from catalog.statement import rows_of
 
 SHOWN_WITH = ("absence", "stands_for__role", "stands_for__project", "person", "membership__role")
 
-# Policies belong to the app above, so their table is named here (docs/adr/0001).
+# Policies belong to a higher layer, so this uses their table name instead of the model
+# (docs/adr/0001).
 _NAMED_IN_A_POLICY = """
 SELECT FROM releases_policyversion
 WHERE published_at IS NOT NULL AND (
@@ -32,7 +33,7 @@ def is_named_in_a_policy(person: User) -> bool:
 
 
 def to_begin() -> "QuerySet[Deputy]":
-    """Return the deputies whose time has come and who do not have the role by themselves."""
+    """Return the delegations whose absence has started but that have no membership yet."""
     now = timezone.now()
     return (
         Deputy.objects.filter(
@@ -50,14 +51,14 @@ def to_begin() -> "QuerySet[Deputy]":
 
 
 def to_end() -> "QuerySet[Deputy]":
-    """Return the deputies whose role goes on although the absence, or the role they stand for, has ended."""
-    over = Q(absence__ended_at__isnull=False) | Q(stands_for__ended_at__isnull=False)
-    going_on = Deputy.objects.filter(over, membership__isnull=False, membership__ended_at=None)
-    return going_on.select_related(*SHOWN_WITH).order_by("pk")
+    """Return the delegations that are still active although the absence or the delegated role has ended."""
+    has_ended = Q(absence__ended_at__isnull=False) | Q(stands_for__ended_at__isnull=False)
+    active = Deputy.objects.filter(has_ended, membership__isnull=False, membership__ended_at=None)
+    return active.select_related(*SHOWN_WITH).order_by("pk")
 
 
 def settle(project: Project) -> int:
-    """Begin and end what is due in a locked project; return how many."""
+    """Start and end the due delegations in a locked project, and return their number."""
     due = [*_begin_in(project), *_end_in(project)]
     if due:
         sync_grants(project)
@@ -65,38 +66,40 @@ def settle(project: Project) -> int:
 
 
 def _begin_in(project: Project) -> list[Membership]:
-    begun = []
-    for deputy in to_begin().filter(stands_for__project=project):
-        original = deputy.stands_for
-        same = Membership.objects.filter(project=project, user=deputy.person, role=original.role)
-        if same.filter(ended_at=None).exists():
-            continue  # theirs lasts, or runs out first and is written down before
-        ends = [deputy.absence.ends_at, original.expires_at]
-        deputy.membership = Membership.objects.create(
+    started = []
+    for delegation in to_begin().filter(stands_for__project=project):
+        original = delegation.stands_for
+        existing = Membership.objects.filter(
+            project=project, user=delegation.person, role=original.role
+        )
+        if existing.filter(ended_at=None).exists():
+            continue  # the delegate already has this role; retry after that membership ends
+        ends = [delegation.absence.ends_at, original.expires_at]
+        delegation.membership = Membership.objects.create(
             project=project,
-            user=deputy.person,
+            user=delegation.person,
             role=original.role,
             expires_at=min(end for end in ends if end is not None),
-            created_by=deputy.named_by,
+            created_by=delegation.named_by,
         )
-        deputy.membership.environments.set(original.environments.all())
-        deputy.save(update_fields=["membership"])
+        delegation.membership.environments.set(original.environments.all())
+        delegation.save(update_fields=["membership"])
         record(
             CatalogEvent.MEMBERSHIP_GIVEN,
             subject=project,
             by=the_portal(),
-            private=private_name(deputy.membership),
-            limits=f" as a deputy, until {deputy.membership.expires_at:%Y-%m-%d %H:%M} UTC",
-            **describe(deputy.membership),
+            private=private_name(delegation.membership),
+            limits=f" as a delegate, until {delegation.membership.expires_at:%Y-%m-%d %H:%M} UTC",
+            **describe(delegation.membership),
         )
-        begun.append(deputy.membership)
-    return begun
+        started.append(delegation.membership)
+    return started
 
 
 def _end_in(project: Project) -> list[Membership]:
     ended = []
-    for deputy in to_end().filter(stands_for__project=project):
-        membership = deputy.membership
+    for delegation in to_end().filter(stands_for__project=project):
+        membership = delegation.membership
         if membership is None:
             continue
         membership.ended_at = timezone.now()

@@ -1,23 +1,20 @@
-"""A name means one environment of a project, also after that one was renamed."""
+"""Keep environment names unique within a project, including former names."""
 
 from catalog.errors import AlreadyExists
 from catalog.models import Environment
 
 
 def check_name_is_free(environment: Environment) -> None:
-    """Refuse a name that another one answers to. The project is locked.
-
-    Raises:
-        AlreadyExists: says which.
-    """
+    """Raise ``AlreadyExists`` if another environment has or had this name. The project must be locked."""
     project, name = environment.project, environment.name
     others = project.environments.exclude(pk=environment.pk)
     other = others.filter(name__now_or_formerly=name).first()
     if other is None:
         return
-    sentence = f"{project.slug} has an environment {name!r} already."
+    message = f"{project.slug} already has an environment named {name!r}."
     if other.name != name:
-        sentence = (
-            f"{other.name} was called {name!r}, and its history goes by that name. Choose another."
+        message = (
+            f"{name!r} is a former name of {other.name} and is reserved for its history. Choose "
+            "another name."
         )
-    raise AlreadyExists(sentence, fields={"name": [sentence]})
+    raise AlreadyExists(message, fields={"name": [message]})

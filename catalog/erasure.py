@@ -1,4 +1,4 @@
-"""What this app erases of a person: the profile, the names in other systems, tokens, and their authorship."""
+"""Erase a user's profile, linked identities, token names and authorship records."""
 
 from collections.abc import Mapping
 from typing import Final
@@ -30,15 +30,15 @@ _PARTS: Final = ("name", "email", "login", MLFLOW)
 
 
 def erase(person: User) -> Erased:
-    """Leave the pseudonym: an account that nobody can use, and that decisions keep pointing to.
+    """Reduce the account to an unusable pseudonym that past decisions still reference.
 
-    The pseudonym becomes the author of what the person wrote, so that who may not sign for it stays known.
+    The pseudonym replaces the user in author lists, so separation of duties can still be checked.
     """
-    known = names_of(person)
-    erased = _erase_authorship(person, known)
+    author_names = names_of(person)
+    erased = _erase_authorship(person, author_names)
     tokens = ApiToken.objects.filter(user=person)
     tokens.filter(revoked_at=None).update(revoked_at=timezone.now())
-    if person.is_active:  # nobody closed the account before, and said what becomes of its work
+    if person.is_active:  # not deactivated earlier, so the user's pending work must be stopped here
         stop_under_way(Cause(person), subject=person, by=the_portal())
     Absence.objects.filter(person=person).delete()
     identities, _ = Identity.objects.filter(user=person).delete()
@@ -55,16 +55,16 @@ def erase(person: User) -> Erased:
 
 
 def names_of(person: User) -> set[str]:
-    """Return under which names commits and models carry the person, in lower case; their own name is none."""
+    """Return the user's linked identities and email address in lowercase. The full name is not included."""
     values = Identity.objects.filter(user=person).values_list("value", flat=True)
     return {value.casefold() for value in (*values, person.email) if value}
 
 
-def _erase_authorship(person: User, known: set[str]) -> Erased:
+def _erase_authorship(person: User, author_names: set[str]) -> Erased:
     erased = Erased({"authorships": 0})
-    for version in _perhaps_written_by(known):
+    for version in _perhaps_written_by(author_names):
         authors = [
-            {"login": person.pseudonym} if known & _names_in(author) else author
+            {"login": person.pseudonym} if author_names & _names_in(author) else author
             for author in version.authors
         ]
         if authors != version.authors:
@@ -77,17 +77,19 @@ def _erase_authorship(person: User, known: set[str]) -> Erased:
 
 
 def _names_in(author: Mapping[str, str]) -> set[str]:
-    clean = cleaned(author)
-    names = {clean.get(part, "") for part in _PARTS} | {login_in(clean.get("email", ""))}
+    normalized = cleaned(author)
+    names = {normalized.get(field, "") for field in _PARTS} | {
+        login_in(normalized.get("email", ""))
+    }
     return {name.casefold() for name in names}
 
 
-def _perhaps_written_by(known: set[str]) -> list[ArtifactVersion]:
+def _perhaps_written_by(author_names: set[str]) -> list[ArtifactVersion]:
     as_text = ArtifactVersion.objects.annotate(told=Lower(Cast("authors", TextField())))
-    found: dict[int, ArtifactVersion] = {}
-    for name in sorted(known):
-        found |= {version.pk: version for version in as_text.filter(told__contains=name)}
-    return [found[pk] for pk in sorted(found)]
+    versions: dict[int, ArtifactVersion] = {}
+    for name in sorted(author_names):
+        versions |= {version.pk: version for version in as_text.filter(told__contains=name)}
+    return [versions[pk] for pk in sorted(versions)]
 
 
 def _erase_profile(person: User) -> None:
@@ -98,7 +100,7 @@ def _erase_profile(person: User) -> None:
     person.is_superuser = False
     person.last_login = None
     person.erased_at = timezone.now()
-    # Every session is bound to the password's hash.
+    # Changing the password hash invalidates all sessions.
     person.set_unusable_password()
     person.save()
     person.user_permissions.clear()

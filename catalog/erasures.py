@@ -1,4 +1,4 @@
-"""Reads and moves of erasures that several actions share."""
+"""Lookups, state transitions and permission checks shared by the erasure actions."""
 
 from audit.privacy.models import Erasure
 from audit.privacy.states import ErasureState, ErasureVerb, next_state
@@ -11,33 +11,29 @@ def locked_erasure(erasure_id: int) -> Erasure:
     """Return the erasure, locked until the transaction ends.
 
     Raises:
-        NotFound: there is none.
+        NotFound: the erasure does not exist.
     """
     rows = Erasure.objects.select_for_update(of=("self",)).select_related("account")
     erasure = rows.filter(pk=erasure_id).first()
     if erasure is None:
-        raise NotFound(f"There is no erasure {erasure_id}.")
+        raise NotFound(f"Erasure {erasure_id} does not exist.")
     return erasure
 
 
-def moved(erasure: Erasure, verb: ErasureVerb) -> ErasureState:
-    """Return the state to which the verb leads.
+def moved(erasure: Erasure, transition: ErasureVerb) -> ErasureState:
+    """Return the erasure's state after the transition.
 
     Raises:
-        WrongMoment: it leads nowhere from here.
+        InvalidState: the transition is not allowed from the current state.
     """
-    state = next_state(erasure.state, verb)
+    state = next_state(erasure.state, transition)
     if state is None:
         label = ErasureState(erasure.state).label.lower()
-        raise WrongMoment(f"The {erasure} is: {label}. One cannot {verb.value} it now.")
+        raise WrongMoment(f"Cannot {transition.value} {erasure} because its status is '{label}'.")
     return state
 
 
 def require_sight(user: User) -> None:
-    """Let those see erasures, holds and periods who look after them, and those who audit everything.
-
-    Raises:
-        NotPermitted: the account is neither.
-    """
+    """Raise ``NotPermitted`` unless the user has ``manage_privacy`` or ``view_whole_audit``."""
     if not allowed_portal(user, PortalPermission.VIEW_WHOLE_AUDIT):
         require_portal(PortalPermission.MANAGE_PRIVACY, user)

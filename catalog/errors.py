@@ -1,87 +1,87 @@
-"""What may be wrong, in the words of the domain. One table in portal/api/errors.py gives the statuses."""
+"""Domain errors. ``portal/api/errors.py`` maps them to HTTP status codes."""
 
 from typing import ClassVar
 
 
 class DomainError(Exception):
-    """Something a person or a machine asked for is refused, with a sentence that says why.
+    """Base class for errors that reject a request from a user or service account.
 
     Attributes:
-        code: stable word for machines.
-        sentence: for people; names the rule, what was seen, and what would satisfy it.
-        fields: field name → sentences, when the input is at fault.
-        extra: further members of the problem document.
+        code: stable, machine-readable error code.
+        message: names the rule, the offending value and the fix.
+        fields: error messages by field name, for invalid input.
+        extra: additional fields of the problem details response.
     """
 
     code: ClassVar[str] = "refused"
 
     def __init__(
         self,
-        sentence: str,
+        message: str,
         *,
         fields: dict[str, list[str]] | None = None,
         extra: dict[str, object] | None = None,
     ) -> None:
-        super().__init__(sentence)
-        self.sentence = sentence
+        super().__init__(message)
+        self.sentence = message
         self.fields = fields or {}
         self.extra = extra or {}
 
 
 class InvalidInput(DomainError):
-    """A field holds something it cannot hold."""
+    """A field has an invalid value."""
 
     code = "invalid"
 
     @classmethod
-    def of(cls, field: str, sentence: str) -> "InvalidInput":
-        """Return the error for one field."""
-        return cls(sentence, fields={field: [sentence]})
+    def of(cls, field: str, message: str) -> "InvalidInput":
+        """Build the error for a single field."""
+        return cls(message, fields={field: [message]})
 
 
 class NotPermitted(DomainError):
-    """The caller may see the thing but not do this to it."""
+    """The user can see the object but lacks permission for the action."""
 
     code = "not_permitted"
 
 
 class NotFound(DomainError):
-    """It does not exist, or the caller may not see it: the two are told apart to nobody."""
+    """The object does not exist or the user cannot see it. The two cases are indistinguishable on purpose."""
 
     code = "not_found"
 
 
 class Conflict(DomainError):
-    """It contradicts what is already there."""
+    """The request conflicts with existing data."""
 
     code = "conflict"
 
 
 class Unavailable(DomainError):
-    """A part that the portal needs does not do its work now; nothing was changed."""
+    """A required service is unavailable. Nothing was changed."""
 
     code = "unavailable"
 
 
 class Held(Conflict):
-    """A legal hold keeps it."""
+    """A legal hold prevents the action."""
 
     code = "held"
 
 
 class AlreadyExists(Conflict):
-    """A thing of that name exists."""
+    """An object with the same name already exists."""
 
     code = "already_exists"
 
 
 class DigestConflict(Conflict):
-    """A version label was registered with another digest: identity is the digest, and labels do not move."""
+    """The version label is already registered with a different digest. Labels cannot be reassigned."""
 
     code = "digest_conflict"
 
 
 class WrongMoment(DomainError):
-    """It could be done, but not in the present state."""
+    """The action is not allowed in the object's current state."""
 
     code = "wrong_moment"

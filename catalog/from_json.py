@@ -1,4 +1,4 @@
-"""Models made of what a hand-written statement answered as JSON: ``to_json(row)`` in SQL, instances here."""
+"""Build model instances from rows that raw SQL returned with ``to_json(row)``."""
 
 from collections.abc import Callable, Mapping
 from datetime import datetime
@@ -12,24 +12,24 @@ M = TypeVar("M", bound=Model)
 
 
 def made(model: type[M], row: Mapping[str, Any], **related: Any) -> M:
-    """Return the instance that the ORM would have read.
+    """Build the instance that the ORM would have loaded.
 
     Args:
-        model: of flat columns: texts, numbers, times, JSON and arrays of these.
-        row: its columns. Columns that the model does not have are left out; what is not in the row is
-            read when somebody asks for it, as after ``defer()``.
-        related: instances for its foreign keys.
+        model: a model with only text, number, datetime, JSON or array columns.
+        row: column values. Unknown columns are ignored, and missing ones are deferred as with
+            ``defer()``.
+        related: instances for the foreign keys.
     """
     names, values = [], []
-    for name, read in _columns(model):
+    for name, parse in _columns(model):
         if name in row:
             names.append(name)
             value = row[name]
-            values.append(value if read is None or value is None else read(value))
-    found = model.from_db(DEFAULT_DB_ALIAS, names, values)
-    for name, instance in related.items():
-        setattr(found, name, instance)
-    return found
+            values.append(value if parse is None or value is None else parse(value))
+    result = model.from_db(DEFAULT_DB_ALIAS, names, values)
+    for name, related_instance in related.items():
+        setattr(result, name, related_instance)
+    return result
 
 
 @cache

@@ -1,10 +1,11 @@
-"""guardian's rows, recomputed from memberships, roles, teams and environments.
+"""Derive django-guardian's permission rows from memberships, roles, teams and environments.
 
-A membership limited to environments holds the verbs of its role that belong to environments there only,
-and the verbs that belong to the project as ever: without seeing the project nobody could work in one of
-its environments. Where several memberships give the same verb, the one that lasts longest counts.
-Machines never hold the verbs that are for people only (docs/adr/0008). In a retired environment nobody holds
-any, and in an archived project those by which something new would come.
+A membership that is limited to some environments grants its environment permissions only there. Its
+project permissions still apply, because working in an environment requires access to the project.
+If several memberships grant the same permission, the latest expiry wins.
+
+Service accounts never get the permissions reserved for humans (docs/adr/0008). Retired environments
+have no grants, and archived projects have none that allow adding content.
 """
 
 from collections.abc import Iterable, Mapping
@@ -56,8 +57,8 @@ WITH held AS (
     GROUP BY 1, 2, 3
 )
 """
-# Everything is one statement per table: what is new is inserted, what lasts otherwise is corrected, what
-# is no longer held is removed, and what stays is not touched.
+# One query per table inserts new grants, updates changed expiry times and deletes obsolete grants.
+# Unchanged rows are not written.
 _SYNC: Final = """
 {derived}, written AS (
     INSERT INTO {table} AS grants (user_id, permission_id, content_object_id, expires_at)
@@ -77,13 +78,13 @@ WHERE grants.content_object_id IN ({all_places}) AND NOT EXISTS (
 
 @dataclass(frozen=True)
 class Grants:
-    """One of guardian's tables.
+    """A django-guardian permission table and the SQL that fills it.
 
     Attributes:
-        table: its name.
-        places: SQL that joins a membership with what it is about.
-        all_places: SQL for all of these in some projects.
-        parameters: which verbs are granted there, and who may not hold which.
+        table: the table name.
+        target_join: SQL that joins a membership to its projects or environments.
+        target_ids: SQL that selects all of those IDs for the given projects.
+        parameters: the permissions stored in this table, and their restrictions.
     """
 
     table: str
@@ -93,12 +94,15 @@ class Grants:
 
     @property
     def derived(self) -> str:
-        """SQL: what follows from all memberships now, as ``wanted``; takes the parameters."""
+        """SQL that computes the expected grants of all memberships as the CTE ``wanted``.
+
+        Needs ``parameters``.
+        """
         return _DERIVED.format(these="true", now="now()", places=self.places)
 
     @property
     def sync(self) -> str:
-        """SQL: make the table what the memberships of ``projects`` say at the time ``now``."""
+        """SQL that updates the table to match the memberships of ``projects`` at the time ``now``."""
         derived = _DERIVED.format(
             these="m.project_id = ANY(%(projects)s)", now="%(now)s", places=self.places
         )
@@ -137,27 +141,29 @@ ON_ENVIRONMENTS: Final = Grants(
 
 
 def handle_access_removed(project_ids: list[int]) -> None:
-    """Let the upper layers react, in the transaction in which someone lost a permission there."""
+    """Notify higher layers, in the current transaction, that a user lost a permission in these projects."""
     import_string(settings.ACCESS_REMOVED_HANDLER)(project_ids)
 
 
 def sync_grants(*projects: Project) -> None:
-    """Make the grants on these projects and their environments what the memberships say; two queries.
+    """Update the grants on these projects and their environments to match the memberships.
 
-    Call it inside the action that changed a membership, a role, a team, an account or an environment, with
-    the projects locked (``catalog.locking.locked_projects``): two at once could miss each other's change.
+    Runs two queries.
+
+    Call this in the action that changed a membership, role, team, account or environment. Lock the
+    projects first with ``lock_projects``, or concurrent calls could miss each other's changes.
     """
-    moment: dict[str, Any] = {
+    params: dict[str, Any] = {
         "projects": [project.pk for project in projects],
         "now": timezone.now(),
     }
     removed = 0
     with connection.cursor() as cursor:
         for grants in (ON_PROJECTS, ON_ENVIRONMENTS):
-            cursor.execute(grants.sync, {**grants.parameters, **moment})
+            cursor.execute(grants.sync, {**grants.parameters, **params})
             removed += cursor.rowcount
     if removed:
-        handle_access_removed(moment["projects"])
+        handle_access_removed(params["projects"])
     for project in projects:
-        # Who may sign what is about to begin may have changed with it.
+        # The set of eligible approvers may have changed.
         nudge(REEVALUATE_PROJECT, project.pk)

@@ -1,18 +1,18 @@
-"""Signs of life of the processes that nobody can call. They are kept in the cache: a lost one comes again."""
+"""Heartbeats of processes that cannot be probed. Stored in the cache, because a lost one is soon resent."""
 
 from typing import Final
 
 from django.core.cache import cache
 
 SILENT_AFTER: Final = 120
-"""Seconds."""
+"""Seconds without a heartbeat until a process counts as down."""
 
 
 def send_heartbeat(process: str) -> None:
-    """Say that the process does its work."""
+    """Record that the process is running."""
     cache.set(f"heartbeat:{process}", 1, SILENT_AFTER)
 
 
 def is_alive(process: str) -> bool:
-    """Return whether it said so lately."""
+    """Return whether the process sent a heartbeat recently."""
     return cache.has_key(f"heartbeat:{process}")

@@ -1,8 +1,8 @@
-"""Row locks of the catalog's actions.
+"""Row locks for catalog actions.
 
-Always taken in this order, so that no two actions wait for each other in a circle: accounts, roles,
-teams, projects (each by primary key), then what belongs to a project. ``FOR NO KEY UPDATE``: a row that
-is locked here can still be referred to by new rows.
+To avoid deadlocks, always lock in this order: accounts, roles, teams, projects (each by primary
+key), then objects that belong to a project. Locks use ``FOR NO KEY UPDATE``, so new rows can still
+reference a locked row.
 """
 
 from collections.abc import Iterable
@@ -16,12 +16,12 @@ Row = TypeVar("Row", bound=models.Model)
 
 
 def locked(row: Row) -> Row:
-    """Return the row as it is now, locked until the transaction ends."""
-    # Not type(): the user of a request is a lazy wrapper, which tells the class of what it wraps.
+    """Reload the row and lock it until the transaction ends."""
+    # Not type(): request.user is a lazy wrapper, and only __class__ returns the wrapped class.
     return row.__class__._default_manager.select_for_update(no_key=True).get(pk=row.pk)
 
 
 def locked_projects(ids: Iterable[int]) -> list[Project]:
-    """Return the projects, locked in the order of their primary keys."""
+    """Lock the projects in primary key order and return them."""
     rows = Project.objects.select_for_update(no_key=True).filter(pk__in=list(ids))
     return list(rows.order_by("pk"))

@@ -1,4 +1,4 @@
-"""Who may read which part of the audit log."""
+"""Determine which part of the audit log a user can read."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -12,29 +12,32 @@ from catalog.permissions import Permission, PortalPermission, allowed_portal
 
 @dataclass(frozen=True)
 class Reach:
-    """The part of the log that somebody may read.
+    """The part of the audit log that a user can read.
 
     Attributes:
-        whole: everything, also what belongs to no project (accounts, roles, policies).
-        projects: the slugs of the projects whose events they may read, in their order.
+        is_global: the whole log, including events without a project (accounts, roles, policies).
+        projects: sorted slugs of the projects whose events the user can read.
     """
 
     whole: bool
     projects: Sequence[str]
 
     def includes(self, project: str | None) -> bool:
-        """Return whether an event of that project (or of none) may be read."""
+        """Return whether the user can read events of this project.
+
+        None stands for events without a project.
+        """
         return self.whole or project in self.projects
 
     @property
     def events(self) -> EventQuerySet:
-        """The events that may be read."""
+        """The events that the user can read."""
         events = Event.objects.all()
         return events if self.whole else events.filter(project__in=self.projects)
 
 
 def reach_of(user: User | AnonymousUser) -> Reach:
-    """Return what the account may read, with the projects by name; perhaps nothing."""
+    """Return the user's audit log scope, which may be empty."""
     if isinstance(user, AnonymousUser):
         return Reach(whole=False, projects=())
     if allowed_portal(user, PortalPermission.VIEW_WHOLE_AUDIT):

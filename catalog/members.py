@@ -1,4 +1,4 @@
-"""How a membership stands in the audit log."""
+"""Describe memberships in audit events."""
 
 from typing import Any
 
@@ -8,7 +8,7 @@ from catalog.models import Membership
 
 
 def describe(membership: Membership) -> dict[str, Any]:
-    """Return a membership's facts for an entry: a person as a pseudonym, a team by its slug."""
+    """Return a membership's audit facts. Users appear by pseudonym and teams by slug."""
     facts: dict[str, Any] = {
         "membership": membership.pk,
         "role": membership.role.slug,
@@ -22,5 +22,5 @@ def describe(membership: Membership) -> dict[str, Any]:
 
 
 def private_name(membership: Membership) -> dict[str, str]:
-    """Return the member's name if it is a person's; a team's is no personal data."""
+    """Return the member's name as a private field. Team names are not personal data, so teams have none."""
     return {"member": name_of(membership.user)} if membership.user else {}

@@ -1,7 +1,7 @@
-"""Tell a worker, after the commit and by name, that a row waits (docs/adr/0006).
+"""Enqueue a Celery task by name after the transaction commits (docs/adr/0006).
 
-A lost nudge costs one sweep's interval, never the work. So nobody waits long for a broker that does not
-answer: what was committed is done, and whoever did it must hear of it.
+A lost message only delays the work until the next periodic sweep. The broker timeout is therefore
+short: the change is already committed, and the caller needs a response.
 """
 
 from collections.abc import Iterator
@@ -22,9 +22,9 @@ from common.circuit_breaker import CircuitBreaker
 REEVALUATE_PROJECT = "releases.reevaluate_project"
 
 PATIENCE: Final = 1.5
-"""Seconds for the broker to take the connection, and for each of its answers. Workers have more."""
+"""Connect and read timeout for the broker. Workers use longer timeouts."""
 TIMER_TTL: Final = timedelta(minutes=1)
-"""A timer that is later than this is discarded: a sweep has picked up its row by then."""
+"""A scheduled task that is later than this is discarded, because a sweep has processed its row by then."""
 
 log = structlog.get_logger(__name__)
 
@@ -34,7 +34,7 @@ _is_silent: ContextVar[bool] = ContextVar("nudges_are_silent", default=False)
 
 @contextmanager
 def silence() -> Iterator[None]:
-    """Send nothing: whoever tells history does everything itself, at its own time."""
+    """Discard enqueued tasks. For code that generates backdated history and runs each step itself."""
     token = _is_silent.set(True)
     try:
         yield
@@ -43,18 +43,18 @@ def silence() -> Iterator[None]:
 
 
 def nudge(task: str, key: int, *, expires: int | None = None) -> None:
-    """Send the task after the commit of the present transaction.
+    """Send the task when the current transaction commits.
 
     Args:
-        task: its name; who has it is no concern of the sender's.
-        key: primary key of the row that waits.
-        expires: seconds after which the message says nothing that a sweep did not say since.
+        task: the task name, so that the sender need not import the task.
+        key: primary key of the row to process.
+        expires: seconds after which a sweep has made the message redundant.
     """
     transaction.on_commit(partial(_send, task, key, expires), robust=True)
 
 
 def nudge_at(task: str, key: int, at: datetime) -> None:
-    """Like :func:`nudge`, but the task starts no earlier than ``at``. Waiting occupies no worker."""
+    """Like :func:`enqueue_task`, but the task starts no earlier than ``at``. Waiting occupies no worker."""
     transaction.on_commit(partial(_send, task, key, at + TIMER_TTL, at), robust=True)
 
 
@@ -74,7 +74,7 @@ def _send(task: str, key: int, expires: int | datetime | None, eta: datetime | N
 
 @cache
 def _producers() -> Any:
-    """Return this process's connections for nudges."""
+    """Return this process's producer pool."""
     connection = current_app.connection_for_write(
         transport_options={"socket_timeout": PATIENCE, "socket_connect_timeout": PATIENCE}
     )

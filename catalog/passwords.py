@@ -1,4 +1,4 @@
-"""What a password must be."""
+"""Password validation."""
 
 from django.contrib.auth.password_validation import validate_password
 from django.core.exceptions import ValidationError
@@ -8,17 +8,13 @@ from catalog.models import User
 from catalog.validation import check_text
 
 LONGEST = 128
-"""Characters: hashing takes as long as the password is."""
+"""Limits the time spent on hashing."""
 
 TEMPORARY_PASSWORD = "Your password is temporary. Change it at /accounts/password/change/ first."  # noqa: S105 -- an error message
 
 
 def check_password(password: str, person: User) -> None:
-    """Let a password for this person pass, or refuse it.
-
-    Raises:
-        InvalidInput: it is too weak, or no text.
-    """
+    """Raise ``InvalidInput`` if the password is too weak for this user or is not valid text."""
     check_text("password", password, longest=LONGEST)
     try:
         validate_password(password, person)

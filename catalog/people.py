@@ -1,8 +1,8 @@
-"""People as others see them."""
+"""User display names for django-allauth."""
 
 from catalog.models import User
 
 
 def display_name(user: User) -> str:
-    """Return the name people know the account by; django-allauth asks for it by its path."""
+    """Return the user's display name. django-allauth imports this function by its dotted path."""
     return user.display_name

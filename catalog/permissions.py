@@ -1,8 +1,8 @@
-"""The verbs people hold, and the one way to ask who holds them.
+"""Permission definitions and checks.
 
-The grants are guardian's object permissions with direct foreign keys, on the two things that own:
-projects and environments. Everything else is filtered by its project in a subquery; docs/adr/0007 says why.
-A grant ends at its ``expires_at`` by itself; the sweep that removes the row later only tidies up.
+Grants are django-guardian object permissions with direct foreign keys to projects and environments.
+All other models are filtered by project in a subquery (docs/adr/0007). A grant stops counting at
+``expires_at``; the periodic task that deletes the row later is only cleanup.
 """
 
 from enum import StrEnum
@@ -24,7 +24,7 @@ from catalog.statement import rows_of
 
 
 class Permission(StrEnum):
-    """A verb on a project or an environment."""
+    """A permission on a project or an environment."""
 
     VIEW_PROJECT = "catalog.view_project"
     MANAGE_PROJECT = "catalog.manage_project"
@@ -46,12 +46,12 @@ class Permission(StrEnum):
 
     @property
     def codename(self) -> str:
-        """The name without its app."""
+        """The permission name without the app label."""
         return self.value.partition(".")[2]
 
 
 class PortalPermission(StrEnum):
-    """A verb on the whole portal, held as an ordinary Django permission."""
+    """An installation-wide permission, stored as an ordinary Django permission."""
 
     ADD_PROJECT = "catalog.add_project"
     MANAGE_PEOPLE = "catalog.manage_people"
@@ -82,10 +82,13 @@ NOT_WHILE_ARCHIVED = frozenset(
         Permission.SEAL_RELEASE,
     }
 )
-"""What nobody may in an archived project. Roles and tokens can still be taken, what is bad barred, and a
-freeze lifted that other projects share."""
+"""Permissions that are disabled in an archived project.
 
-# Signing is never a matter of administering: these are held by a role or not at all.
+Users can still revoke roles and tokens, quarantine content, and remove a freeze that is shared with
+other projects.
+"""
+
+# Approving is separate from administering: these permissions come only from a role.
 NEVER_BY_SUPERUSER = frozenset({Permission.APPROVE_CHANGE, Permission.WAIVE_GATE})
 
 type_of_grant = {
@@ -94,8 +97,8 @@ type_of_grant = {
 }
 
 
-# ``objects.held_by(user, codename)`` for one thing. Every action asks it, and to compose or to plan it takes
-# longer than to answer it.
+# ``objects.held_by(user, codename)`` for one object. Every action runs this check, and building and
+# planning the query would take longer than executing it.
 _HELD = """
 SELECT 1 FROM {table} held
 JOIN auth_permission verb ON verb.id = held.permission_id
@@ -105,46 +108,46 @@ WHERE held.content_object_id = %s AND held.user_id = %s AND verb.codename = %s
 LIMIT 1
 """
 _HELD_ON = {
-    thing: _HELD.format(table=grants._meta.db_table) for thing, grants in type_of_grant.items()
+    model: _HELD.format(table=grants._meta.db_table) for model, grants in type_of_grant.items()
 }
 
 
 def administers(user: User) -> bool:
-    """Return whether the account may do everything but sign: a superuser, or the portal itself.
+    """Return whether the user is a superuser or the system user, who can do everything except approve.
 
-    The portal acts for whoever sits at the machine's own command line, and in its sweeps; nobody can
-    sign in as it and it has no tokens.
+    The system user acts for management commands and periodic tasks. It cannot sign in and has no
+    tokens.
     """
     return user.is_active and (user.is_superuser or user.kind == UserKind.SYSTEM)
 
 
 def allowed(user: User, permission: Permission, on: Project | Environment) -> bool:
-    """Return whether the account holds the permission now; an inactive one holds none."""
+    """Return whether the user currently has the permission. Inactive users have none."""
     if not user.is_active:
         return False
     if administers(user) and permission not in NEVER_BY_SUPERUSER:
         return True
-    named = [on.pk, user.pk, permission.codename, timezone.now()]
-    return bool(rows_of(_HELD_ON[type(on)], named))
+    params = [on.pk, user.pk, permission.codename, timezone.now()]
+    return bool(rows_of(_HELD_ON[type(on)], params))
 
 
 def require(permission: Permission, user: User, on: Project | Environment) -> None:
-    """Let the call go on, or refuse it.
+    """Check that the user has the permission on the project or environment.
 
     Raises:
-        WrongMoment: the environment was retired, or the project archived.
-        NotPermitted: the account does not hold the permission there.
+        InvalidState: the environment is retired or the project is archived.
+        NotPermitted: the user lacks the permission.
     """
     is_allowed = allowed(user, permission, on)
     if not is_allowed:
         _require_visible(permission, user, on)
     check_in_use(on, permission)
     if not is_allowed:
-        noun = "environment" if isinstance(on, Environment) else "project"
-        verb = TITLES[permission]
+        scope_type = "environment" if isinstance(on, Environment) else "project"
+        label = TITLES[permission]
         raise NotPermitted(
-            f"You may not {verb} in the {noun} {on}. The project's administrators can give you a role that "
-            "allows it.",
+            f"You do not have permission to {label} in the {scope_type} {on}. Ask a project "
+            "administrator for a role that allows it.",
             extra={"permission": permission.codename},
         )
 
@@ -154,85 +157,85 @@ def _require_visible(permission: Permission, user: User, on: Project | Environme
     project = on.project if isinstance(on, Environment) else on
     if not allowed(user, Permission.VIEW_PROJECT, project):
         raise NotPermitted(
-            f"You may not {TITLES[permission]} in a project that you have no role in. Ask an "
-            "administrator for access.",
+            f"You do not have permission to {TITLES[permission]} in a project where you have no "
+            "role. Ask an administrator for access.",
             extra={"permission": permission.codename},
         )
 
 
 def check_in_use(on: Project | Environment, permission: Permission | None = None) -> None:
-    """Refuse what is no longer done there, whoever asks.
+    """Reject actions in a retired environment or an archived project, for every user.
 
     Raises:
-        WrongMoment: with since when, and how it is undone.
+        InvalidState: the environment is retired or the project is archived.
     """
     if isinstance(on, Environment):
         if on.retired_at is not None:
             raise WrongMoment(
-                f"The environment {on} was retired on {on.retired_at:%Y-%m-%d}. Whoever manages the project "
-                "can bring it back, in its settings."
+                f"The environment {on} was retired on {on.retired_at:%Y-%m-%d}. A project "
+                "administrator can restore it in the environment settings."
             )
     elif on.archived_at is not None and (permission is None or permission in NOT_WHILE_ARCHIVED):
         raise WrongMoment(
-            f"The project {on} was archived on {on.archived_at:%Y-%m-%d}. Whoever manages it can bring it "
-            "back, in its settings."
+            f"The project {on} was archived on {on.archived_at:%Y-%m-%d}. A project administrator "
+            "can restore it in the project settings."
         )
 
 
 def require_portal(permission: PortalPermission, user: User) -> None:
-    """The same for a verb on the whole portal."""
+    """Raise ``NotPermitted`` unless the user has the global permission."""
     if not allowed_portal(user, permission):
         raise NotPermitted(
-            f"You may not {PORTAL_TITLES[permission].lower()}. An administrator of the portal can allow "
-            "it.",
+            f"You do not have permission to {PORTAL_TITLES[permission].lower()}. Ask a Gatehouse "
+            "administrator for access.",
             extra={"permission": permission.value.partition(".")[2]},
         )
 
 
 def allowed_portal(user: User, permission: PortalPermission) -> bool:
-    """Return whether the account holds the verb on the whole portal."""
+    """Return whether the user has the global permission."""
     return administers(user) or (user.is_active and user.has_perm(permission.value))
 
 
 def environment_ids_with(user: User, permission: Permission) -> QuerySet[Any, int]:
-    """Return a subquery of the environments on which the account holds the permission."""
+    """Return a subquery for the IDs of the environments where the user has the permission."""
     grants = EnvironmentUserObjectPermission.objects.held_by(user, permission.codename)
     return grants.values_list("content_object_id", flat=True)
 
 
 def permission_rows() -> dict[str, PermissionRow]:
     """Return Django's permission rows by codename."""
-    wanted = [permission.codename for permission in Permission]
-    rows = PermissionRow.objects.filter(content_type__app_label="catalog", codename__in=wanted)
+    codenames = [permission.codename for permission in Permission]
+    rows = PermissionRow.objects.filter(content_type__app_label="catalog", codename__in=codenames)
     return {row.codename: row for row in rows}
 
 
 TITLES = {
-    Permission.VIEW_PROJECT: "look at things",
+    Permission.VIEW_PROJECT: "view the project",
     Permission.MANAGE_PROJECT: "change settings",
-    Permission.MANAGE_MEMBERS: "give or take roles",
+    Permission.MANAGE_MEMBERS: "assign or remove roles",
     Permission.MANAGE_SERVICE_ACCOUNTS: "manage service accounts and tokens",
     Permission.REGISTER_ARTIFACT: "register artifact versions",
     Permission.ADD_EVIDENCE: "add evidence",
-    Permission.EXCUSE_FINDINGS: "excuse known vulnerabilities",
-    Permission.EDIT_MODEL_CARD: "write or review model cards",
-    Permission.SEAL_RELEASE: "seal releases",
-    Permission.BAR_CONTENT: "bar what was found to be bad",
-    Permission.MANAGE_CALENDAR: "set freezes and change windows",
-    Permission.VIEW_AUDIT: "read the audit log",
-    Permission.SUBMIT_CHANGE: "open change requests",
+    Permission.EXCUSE_FINDINGS: "suppress vulnerabilities",
+    Permission.EDIT_MODEL_CARD: "edit or review model cards",
+    Permission.SEAL_RELEASE: "create releases",
+    Permission.BAR_CONTENT: "quarantine releases and versions",
+    Permission.MANAGE_CALENDAR: "manage freezes and change windows",
+    Permission.VIEW_AUDIT: "view the audit log",
+    Permission.SUBMIT_CHANGE: "submit change requests",
     Permission.APPROVE_CHANGE: "approve or reject changes",
-    Permission.DEPLOY: "restart or stop deployments",
-    Permission.ACTIVATE_POLICY: "choose the policy",
+    Permission.DEPLOY: "retry or stop deployments",
+    Permission.ACTIVATE_POLICY: "activate policies",
     Permission.WAIVE_GATE: "waive gates",
 }
 
 PORTAL_TITLES = {
     PortalPermission.ADD_PROJECT: "Create projects",
-    PortalPermission.MANAGE_PEOPLE: "Create people, teams and roles, and deactivate people",
-    PortalPermission.EDIT_POLICIES: "Write and publish policies",
-    PortalPermission.VIEW_WHOLE_AUDIT: "Read the audit log of every project",
-    PortalPermission.MANAGE_PRIVACY: "Erase personal data, hold it, and say how long it is kept",
-    PortalPermission.BAR_EVERYWHERE: "Bar what was found to be bad in every project",
-    PortalPermission.MANAGE_WHOLE_CALENDAR: "Set freezes and change windows for every project",
+    PortalPermission.MANAGE_PEOPLE: "Manage users, teams and roles",
+    PortalPermission.EDIT_POLICIES: "Edit and publish policies",
+    PortalPermission.VIEW_WHOLE_AUDIT: "View the audit log of all projects",
+    PortalPermission.MANAGE_PRIVACY: "Manage erasures, legal holds and retention",
+    PortalPermission.BAR_EVERYWHERE: "Quarantine releases and versions in all projects",
+    PortalPermission.MANAGE_WHOLE_CALENDAR: "Manage freezes and change windows for all projects",
 }

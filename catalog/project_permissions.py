@@ -1,4 +1,4 @@
-"""What somebody may do here, for pages that offer only what would not be refused; the actions ask again."""
+"""A user's permissions in a project, so that pages offer only allowed actions. Actions check again."""
 
 from collections import defaultdict
 from collections.abc import Mapping
@@ -16,14 +16,14 @@ from catalog.statement import rows_of
 
 @dataclass(frozen=True)
 class ProjectPermissions:
-    """The verbs of one account in one project."""
+    """One user's permissions on a project and its environments."""
 
     on_project: frozenset[str] = frozenset()
     on_environments: Mapping[int, frozenset[str]] = field(default_factory=dict)
     administers: bool = False
 
     def may(self, permission: Permission, environment_id: int | None = None) -> bool:
-        """Return whether the account holds the verb, on the project or on one of its environments."""
+        """Return whether the user has the permission on the project, or on the given environment."""
         if self.administers and permission not in NEVER_BY_SUPERUSER:
             return True
         if environment_id is None:
@@ -31,10 +31,10 @@ class ProjectPermissions:
         return permission.codename in self.on_environments.get(environment_id, frozenset())
 
     def anywhere(self, permission: Permission) -> bool:
-        """Return whether the account holds the verb on at least one environment."""
+        """Return whether the user has the permission on at least one environment."""
         if self.administers and permission not in NEVER_BY_SUPERUSER:
             return True
-        return any(permission.codename in verbs for verbs in self.on_environments.values())
+        return any(permission.codename in codenames for codenames in self.on_environments.values())
 
 
 PERMISSIONS_IN_PROJECT: Final = """json_build_object(
@@ -54,7 +54,7 @@ PERMISSIONS_IN_PROJECT: Final = """json_build_object(
         WHERE held.user_id = %(caller)s AND (held.expires_at IS NULL OR held.expires_at > now())
     )
 )"""
-"""For statements in which the project is called ``p``: what ``permissions_of`` reads."""
+"""SQL expression that ``parse_permissions`` reads. The query must alias the project table as ``p``."""
 
 _PERMISSIONS: Final = (
     f"SELECT {PERMISSIONS_IN_PROJECT}::text FROM catalog_project p WHERE p.id = %(project)s"  # noqa: S608 -- constants
@@ -62,27 +62,30 @@ _PERMISSIONS: Final = (
 
 
 def permissions_column(user: User) -> RawSQL:
-    """Return a column for querysets of environments: what ``permissions_of`` reads, of their project."""
+    """Return an annotation for environment querysets with the user's permissions in the project."""
     column = PERMISSIONS_IN_PROJECT.replace("%(caller)s", "%s")
-    asked = (
+    sql = (
         f"SELECT {column}::text FROM catalog_project p WHERE p.id = catalog_environment.project_id"  # noqa: S608 -- constants
     )
-    return RawSQL(asked, [user.pk] * column.count("%s"), output_field=TextField())  # noqa: S611 -- constants
+    return RawSQL(sql, [user.pk] * column.count("%s"), output_field=TextField())  # noqa: S611 -- constants
 
 
 def permissions_in(project: Project, user: User) -> ProjectPermissions:
-    """Return what the account holds in the project and its environments; one query."""
+    """Return the user's permissions on the project and its environments. Runs one query."""
     rows = rows_of(_PERMISSIONS, {"caller": user.pk, "project": project.pk})
     return permissions_of(orjson.loads(rows[0][0]) if rows else {}, user)
 
 
 def permissions_of(granted: Mapping[str, Any], user: User) -> ProjectPermissions:
-    """Return what ``PERMISSIONS_IN_PROJECT`` answered about the account."""
+    """Build ``ProjectPermissions`` from the result of ``PROJECT_PERMISSIONS_SQL``."""
     on_environments: dict[int, set[str]] = defaultdict(set)
-    for thing, codename in granted.get("environments", ()):
-        on_environments[thing].add(codename)
+    for environment_id, codename in granted.get("environments", ()):
+        on_environments[environment_id].add(codename)
     return ProjectPermissions(
         frozenset(granted.get("project", ())),
-        {thing: frozenset(verbs) for thing, verbs in on_environments.items()},
+        {
+            environment_id: frozenset(codenames)
+            for environment_id, codenames in on_environments.items()
+        },
         administers=administers(user),
     )

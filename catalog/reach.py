@@ -1,4 +1,4 @@
-"""Which projects a change concerns."""
+"""Find the projects that a change to a user, team or role affects."""
 
 from django.db.models import Q, QuerySet
 
@@ -7,22 +7,22 @@ from catalog.nudges import REEVALUATE_PROJECT, nudge
 
 
 def projects_of(account: User) -> QuerySet[Membership, int]:
-    """Return the ids of the projects where the account has a role, by itself or through a team."""
-    own = Q(user=account) | Q(team__members=account)
-    return _projects(Membership.objects.filter(own, ended_at=None))
+    """Return the IDs of the projects where the account has a role, directly or through a team."""
+    condition = Q(user=account) | Q(team__members=account)
+    return _projects(Membership.objects.filter(condition, ended_at=None))
 
 
 def reevaluate_projects_of(account: User) -> None:
-    """Let what waits where the account may sign be looked at again: who wrote it may read otherwise now."""
+    """Re-evaluate open requests in the account's projects, where eligible approvers may have changed."""
     for project_id in projects_of(account):
         nudge(REEVALUATE_PROJECT, project_id)
 
 
 def reevaluate_authorship(account: User) -> None:
-    """Re-evaluate the requests that a new or removed name of the account can affect.
+    """Re-evaluate the change requests that adding or removing an identity can affect.
 
-    Bots and former employees author commits in projects where they have no role, so this includes every
-    project with a blocked request.
+    Bots and former employees author commits in projects where they have no role, so this includes
+    every project with a blocked request.
     """
     blocked = Project.objects.filter(change_requests__state="blocked").values_list("pk", flat=True)
     for project_id in sorted({*projects_of(account), *blocked.distinct()}):
@@ -30,17 +30,17 @@ def reevaluate_authorship(account: User) -> None:
 
 
 def projects_of_team(team: Team) -> QuerySet[Membership, int]:
-    """Return the ids of the projects where the team has a role."""
+    """Return the IDs of the projects where the team has a role."""
     return _projects(Membership.objects.filter(team=team, ended_at=None))
 
 
 def projects_with_role(role: Role) -> QuerySet[Membership, int]:
-    """Return the ids of the projects where somebody has the role."""
+    """Return the IDs of the projects where the role is assigned."""
     return _projects(Membership.objects.filter(role=role, ended_at=None))
 
 
 def holders_of(role: Role) -> QuerySet[User]:
-    """Return who has the role anywhere, by themselves or through a team."""
+    """Return the users who have the role in any project, directly or through a team."""
     direct = Q(memberships__role=role, memberships__ended_at=None)
     by_team = Q(teams__memberships__role=role, teams__memberships__ended_at=None)
     return User.objects.filter(direct | by_team)

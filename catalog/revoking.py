@@ -1,4 +1,4 @@
-"""How a token ends, inside of the action that ends it."""
+"""Token revocation, called inside an action's transaction."""
 
 from functools import partial
 
@@ -14,9 +14,9 @@ from catalog.under_way import Cause, UnderWay, decided, named_by, stop_under_way
 
 
 def end_token(token: ApiToken, *, may_go_on: bool, by: User) -> None:
-    """Revoke a locked token, and stop what it set in motion unless that may go on.
+    """Revoke a locked token and, unless ``keep_pending_work`` is set, stop the pending work it started.
 
-    One that was revoked before stays so; what goes on of its work can still be stopped.
+    If the token is already revoked, its remaining work can still be stopped.
     """
     if token.revoked_at is None:
         token.revoked_at = timezone.now()
@@ -34,35 +34,39 @@ def end_token(token: ApiToken, *, may_go_on: bool, by: User) -> None:
         stop_under_way(Cause(token.user, token), subject=token, by=by)
 
 
-def issued_by(cause: Cause) -> list[UnderWay]:
-    """Return the tokens that open something still and that the cause issued to others, or to itself.
+def issued_by(initiator: Cause) -> list[UnderWay]:
+    """Return the usable tokens that the initiator issued.
 
-    Whoever issued a token saw it. What a revoked token issued ends with it; what a person issued for the
-    pipelines of a project goes on when they leave, and is replaced by those who look after the pipeline.
+    The issuer of a token has seen its value. Tokens issued with a revoked token are revoked too.
+    Tokens that a user issued for a project's pipelines stay valid when the user leaves, and the
+    pipeline owners rotate them.
     """
     usable = ApiToken.objects.usable().select_related("user__service_account")
-    if cause.token is not None:
-        issued = named_by(cause.token, CatalogEvent.TOKEN_ISSUED, "object__id")
-        rows = usable.filter(pk__in=issued)
+    if initiator.token is not None:
+        issued_ids = named_by(initiator.token, CatalogEvent.TOKEN_ISSUED, "object__id")
+        rows = usable.filter(pk__in=issued_ids)
     else:
-        rows = usable.filter(created_by=cause.account).exclude(user=cause.account)
-    return [_issued(row, ends_with_it=cause.token is not None) for row in rows.order_by("pk")]
+        rows = usable.filter(created_by=initiator.account).exclude(user=initiator.account)
+    return [_issued(row, ends_with_it=initiator.token is not None) for row in rows.order_by("pk")]
 
 
 def _issued(row: ApiToken, *, ends_with_it: bool) -> UnderWay:
-    machine = getattr(row.user, "service_account", None)
-    page = "catalog:service-account" if machine else "catalog:person"
+    service_account = getattr(row.user, "service_account", None)
+    url_name = "catalog:service-account" if service_account else "catalog:person"
     return UnderWay(
         name=f"token {row.pk}",
-        what=f"Acts as {row.user.username} until {row.expires_at:%Y-%m-%d}; whoever issued it may know it.",
-        address=reverse(page, args=[row.user.username]),
-        project_id=machine.project_id if machine else None,
+        what=(
+            f"Authenticates as {row.user.username} until {row.expires_at:%Y-%m-%d}. Its issuer "
+            "may still know its value."
+        ),
+        address=reverse(url_name, args=[row.user.username]),
+        project_id=service_account.project_id if service_account else None,
         has_begun=not ends_with_it,
         stop=partial(_revoke, row),
     )
 
 
-def _revoke(row: ApiToken, *, why: str, by: User) -> bool:  # noqa: ARG001 -- the log has both revocations
+def _revoke(row: ApiToken, *, why: str, by: User) -> bool:  # noqa: ARG001 -- the audit log already records both revocations
     token = locked(row)
     if token.revoked_at is not None:
         return False

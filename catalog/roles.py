@@ -1,11 +1,11 @@
-"""The roles every installation starts with. Custom ones are added beside them."""
+"""The built-in roles of every installation."""
 
 from dataclasses import dataclass
 
 
 @dataclass(frozen=True)
 class BuiltInRole:
-    """A role as it is seeded: its slug, its title, what it is for, and its verbs."""
+    """The definition of a built-in role, as migrations create it."""
 
     slug: str
     title: str
@@ -17,23 +17,23 @@ _SEE = ("view_project",)
 _BUILD = ("register_artifact", "add_evidence", "seal_release", "submit_change")
 
 BUILT_IN_ROLES = (
-    BuiltInRole("viewer", "Viewer", "Sees everything in the project.", _SEE),
+    BuiltInRole("viewer", "Viewer", "Views everything in the project.", _SEE),
     BuiltInRole(
         "developer",
         "Developer",
-        "Builds, seals releases, asks for changes, and signs for engineering.",
+        "Registers artifacts, creates releases, requests changes and approves for engineering.",
         (*_SEE, *_BUILD, "approve_change"),
     ),
     BuiltInRole(
         "data-scientist",
         "Data scientist",
-        "Trains and registers models, writes their cards, and signs for data science.",
+        "Trains and registers models, edits model cards and approves for data science.",
         (*_SEE, *_BUILD, "edit_model_card", "approve_change"),
     ),
     BuiltInRole(
         "validator",
         "Validator",
-        "Checks models independently of those who made them, and signs for it.",
+        "Validates and approves models independently of their authors.",
         (
             *_SEE,
             "add_evidence",
@@ -46,7 +46,7 @@ BUILT_IN_ROLES = (
     BuiltInRole(
         "release-manager",
         "Release manager",
-        "Runs releases from sealing to production.",
+        "Manages releases from creation to production.",
         (
             *_SEE,
             *_BUILD,
@@ -61,7 +61,7 @@ BUILT_IN_ROLES = (
     BuiltInRole(
         "operator",
         "Operator",
-        "Keeps environments and targets running.",
+        "Maintains environments and deployment targets.",
         (
             *_SEE,
             "manage_project",
@@ -74,7 +74,7 @@ BUILT_IN_ROLES = (
     BuiltInRole(
         "security",
         "Security",
-        "Signs for security.",
+        "Approves changes for security.",
         (
             *_SEE,
             "add_evidence",
@@ -88,7 +88,7 @@ BUILT_IN_ROLES = (
     BuiltInRole(
         "risk",
         "Risk and compliance",
-        "Signs for risk, and chooses policies.",
+        "Approves changes for risk and activates policies.",
         (
             *_SEE,
             "bar_content",
@@ -102,14 +102,19 @@ BUILT_IN_ROLES = (
     BuiltInRole(
         "product-owner",
         "Product owner",
-        "Signs for the product.",
+        "Approves changes for the product.",
         (*_SEE, "edit_model_card", "submit_change", "approve_change"),
     ),
-    BuiltInRole("auditor", "Auditor", "Reads everything, changes nothing.", (*_SEE, "view_audit")),
+    BuiltInRole(
+        "auditor",
+        "Auditor",
+        "Has read-only access, including the audit log.",
+        (*_SEE, "view_audit"),
+    ),
     BuiltInRole(
         "project-admin",
         "Project administrator",
-        "Runs the project; signs nothing.",
+        "Manages the project. Cannot approve changes.",
         (
             *_SEE,
             "manage_project",
@@ -124,7 +129,7 @@ BUILT_IN_ROLES = (
     BuiltInRole(
         "ci",
         "Continuous integration",
-        "What a pipeline needs: artifacts, evidence, releases, requests.",
+        "Lets pipelines register artifacts, add evidence, create releases and request changes.",
         (*_SEE, *_BUILD, "edit_model_card"),
     ),
 )

@@ -1,4 +1,4 @@
-"""The project that an address names, by a hand-written statement: calls and pages begin with it."""
+"""Load the project named in a URL with raw SQL. Most API and page requests start with this query."""
 
 from typing import Final
 
@@ -18,9 +18,9 @@ _WITH_HELD: Final = f"SELECT to_json(p)::text, {PERMISSIONS_IN_PROJECT}::text {_
 
 
 def visible_project(slug: str, *, caller: User) -> Project | None:
-    """Return ``Project.objects.visible_to(caller)``'s project of that name, None if there is none.
+    """Return the project with this slug, or None if the user cannot see it.
 
-    The caller is active, or would not have come this far.
+    Equivalent to a lookup in ``Project.objects.visible_to(caller)`` for an active user.
     """
     rows = rows_of(_PROJECT, _named(slug, caller))
     return made(Project, orjson.loads(rows[0][0])) if rows else None
@@ -29,7 +29,7 @@ def visible_project(slug: str, *, caller: User) -> Project | None:
 def project_with_permissions(
     slug: str, *, caller: User
 ) -> tuple[Project, ProjectPermissions] | None:
-    """Return the same with what the caller may do there; one query."""
+    """Return the visible project and the user's permissions in it, or None. Runs one query."""
     rows = rows_of(_WITH_HELD, _named(slug, caller))
     if not rows:
         return None

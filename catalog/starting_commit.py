@@ -36,7 +36,9 @@ def add_earlier_authors(version: ArtifactVersion, earlier: Sequence[Mapping[str,
         {**author, BEFORE_START: "true"} for author in authors if author not in version.authors
     ]
     if len(version.authors) + len(marked) > MOST_AUTHORS:
-        raise InvalidInput.of("earlier_authors", f"A version names at most {MOST_AUTHORS} authors.")
+        raise InvalidInput.of(
+            "earlier_authors", f"A version can have at most {MOST_AUTHORS} authors."
+        )
     version.authors += marked
 
 

@@ -1,4 +1,4 @@
-"""Hand-written statements for what is asked all the time: prepared once, without the ORM's composing."""
+"""Run frequent read queries as prepared statements, without the ORM's overhead."""
 
 from typing import Any
 
@@ -7,24 +7,21 @@ from django.db import OperationalError, connection
 from audit.prepared import Parameters, prepared
 
 
-def rows_of(
-    statement: str, parameters: Parameters, *, binary: bool = False
-) -> list[tuple[Any, ...]]:
-    """Return all rows of a query that only reads, on the request's own connection.
+def rows_of(sql: str, parameters: Parameters, *, binary: bool = False) -> list[tuple[Any, ...]]:
+    """Run a read-only query on the current connection and return all rows.
 
-    A connection that was lost since its last use is opened again; Django asks for that with a query of
-    its own. The arguments are those of ``prepared``.
+    Reconnects once if the connection was lost, which avoids Django's extra health check query.
 
     Raises:
-        django.db.DatabaseError: as of any query.
+        django.db.DatabaseError: the query failed.
     """
     try:
-        return prepared(statement, parameters, binary=binary)
+        return prepared(sql, parameters, binary=binary)
     except OperationalError:
         if connection.in_atomic_block or not connection.get_autocommit() or not _is_lost():
             raise
         connection.close()
-        return prepared(statement, parameters, binary=binary)
+        return prepared(sql, parameters, binary=binary)
 
 
 def _is_lost() -> bool:

@@ -1,4 +1,4 @@
-"""The sweeps of the catalog."""
+"""Celery tasks of the catalog app."""
 
 from celery import shared_task
 
@@ -13,7 +13,7 @@ from catalog.actions.stop_latecomers import lately_revoked, stop_latecomers
 
 @shared_task(name="catalog.expire_memberships", soft_time_limit=300, time_limit=330)
 def expire() -> None:
-    """Write down which memberships have ended by their date, and let deputies begin and end."""
+    """End expired memberships, and start or end due delegations."""
     with coming_from(Origin("worker")):
         expire_memberships()
         settle_deputies()
@@ -21,7 +21,7 @@ def expire() -> None:
 
 @shared_task(name="catalog.stop_latecomers", soft_time_limit=60)
 def stop_what_came_late() -> None:
-    """Stop what was begun by tokens at the very moment at which they were revoked."""
+    """Stop work started by requests that were in flight when their token was revoked."""
     with coming_from(Origin("worker")):
         for token in lately_revoked():
             stop_latecomers(token)
@@ -29,14 +29,17 @@ def stop_what_came_late() -> None:
 
 @shared_task(name="catalog.erase", soft_time_limit=1700)
 def erase(erasure_id: int) -> None:
-    """Carry out an erasure that two people want. A repeated or late message does no harm."""
+    """Run a confirmed erasure. Idempotent."""
     with coming_from(Origin("worker")):
         erase_person(erasure_id)
 
 
 @shared_task(name="catalog.sweep_erasures", soft_time_limit=1700)
 def sweep_erasures() -> None:
-    """Find erasures whose nudge was lost or whose hold was lifted, and what a restore brought back."""
+    """Retry pending erasures, and erase data again that a backup restore brought back.
+
+    An erasure stays pending if its task message was lost or a legal hold blocked it.
+    """
     with coming_from(Origin("worker")):
         confirmed = Erasure.objects.filter(state=ErasureState.CONFIRMED).order_by("pk")
         for erasure_id in confirmed.values_list("pk", flat=True)[:20]:

@@ -1,4 +1,4 @@
-"""What happened to something, in order, as ``components/timeline.html`` draws it."""
+"""Build the entries for ``components/timeline.html`` from audit events."""
 
 from dataclasses import dataclass
 from datetime import datetime
@@ -10,12 +10,12 @@ from audit.models import Event
 from audit.sentences import looks, with_sentences
 
 MOST: Final = 200
-"""Events on a page; the audit log has the others."""
+"""Maximum events in a timeline. Older ones are in the audit log."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Entry:
-    """One event; ``state`` is the one that it looks like."""
+    """One event in a timeline. ``state`` selects its icon and color."""
 
     sentence: str
     when: datetime
@@ -26,17 +26,17 @@ class Entry:
 
 
 def newest_of(stream: str) -> list[Event]:
-    """Return the newest events of a stream with their sentences, oldest first; two queries."""
+    """Return a stream's most recent events with their descriptions, oldest first. Runs two queries."""
     events = Event.objects.filter(stream=stream).order_by("-stream_seq")[:MOST]
     return with_sentences(reversed(list(events)))
 
 
 def entry_of(event: Event, *, number: int, may_read_log: bool) -> Entry:
-    """Return an event that has its sentence as a timeline shows it.
+    """Build the timeline entry for an event whose description is loaded.
 
     Args:
-        number: by which readers tell it from the others: its place in the stream, or in the whole log.
-        may_read_log: whether it leads to its entry of the log.
+        number: the number shown to readers: the position in the stream or in the whole log.
+        can_read_log: whether to link to the audit log entry.
     """
     return Entry(
         sentence=event.sentence,  # type: ignore[attr-defined]  # set by with_sentences()
@@ -49,7 +49,7 @@ def entry_of(event: Event, *, number: int, may_read_log: bool) -> Entry:
 
 
 def timeline_of(stream: str, *, may_read_log: bool) -> list[Entry]:
-    """Return what happened in a stream, oldest first."""
+    """Return the timeline of an audit stream, oldest first."""
     return [
         entry_of(event, number=event.stream_seq, may_read_log=may_read_log)
         for event in newest_of(stream)

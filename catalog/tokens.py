@@ -1,4 +1,4 @@
-"""What an API token looks like, and what is kept of it."""
+"""Generate and hash API tokens."""
 
 import hashlib
 import re
@@ -12,14 +12,14 @@ _SHOWN_CHARACTERS: Final = 11
 
 
 def new_token() -> tuple[str, str, str]:
-    """Return a new token, the part of it that may be shown later, and the digest to keep.
+    """Return a new token, its displayable prefix, and the digest to store.
 
-    The token itself is for its owner's eyes, once. 256 random bits need no slow hash.
+    The token is shown to its owner once. With 256 random bits it needs no slow hash.
     """
-    plain = f"gh_{secrets.token_urlsafe(32)}"
-    return plain, plain[:_SHOWN_CHARACTERS], digest_of(plain)
+    plaintext = f"gh_{secrets.token_urlsafe(32)}"
+    return plaintext, plaintext[:_SHOWN_CHARACTERS], digest_of(plaintext)
 
 
-def digest_of(plain: str) -> str:
-    """Return the SHA-256 of the token as 64 lower-case hexadecimal digits."""
-    return hashlib.sha256(plain.encode()).hexdigest()
+def digest_of(plaintext: str) -> str:
+    """Return the token's SHA-256 digest in lowercase hexadecimal."""
+    return hashlib.sha256(plaintext.encode()).hexdigest()

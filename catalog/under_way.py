@@ -1,7 +1,7 @@
-"""What an account or one of its tokens set in motion, and what has not come to its end.
+"""Unfinished work that an account or one of its tokens started.
 
-Whoever revokes a token or closes an account decides what becomes of it. Each app that lets somebody begin
-something names it here by a function of ``settings.UNDER_WAY``.
+The user who revokes a token or deactivates an account decides whether this work is stopped. Each
+app reports its work through a function listed in ``settings.UNDER_WAY``.
 """
 
 from collections.abc import Callable, Sequence
@@ -21,47 +21,49 @@ from catalog.audit_events import CatalogEvent
 from catalog.models import ApiToken, Project, User
 
 NAMED: Final = 100
-"""So many are named in the event that says what was stopped; it says how many there were besides."""
+"""Maximum number of stopped items that the audit event lists by name. The event also has the total."""
 
 
 @dataclass(frozen=True)
 class Cause:
-    """Who set something in motion: an account, or only one of its tokens."""
+    """The account, or the single token, that started some work."""
 
     account: User
     token: ApiToken | None = None
 
     @property
     def ended(self) -> str:
-        """What happened to it, as the reason why something else is stopped."""
+        """The reason to record when the work is stopped, as a clause."""
         if self.token is None:
-            return "the account that asked for it was deactivated"
-        return f"the API token {self.token.pk}, by which it came, was revoked"
+            return "the requester's account was deactivated"
+        return f"the API token {self.token.pk} used to request it was revoked"
 
 
 class Stop(Protocol):
-    """Ends one thing, inside the caller's transaction."""
+    """Stops one work item inside the caller's transaction."""
 
     def __call__(self, *, why: str, by: User) -> bool:
-        """Return whether it was stopped; one that began or ended meanwhile is left alone.
+        """Return whether the item was stopped.
+
+        An item that has since started or finished is left unchanged.
 
         Args:
-            why: what happened, to stand behind "since".
-            by: who revoked the token or closed the account.
+            reason: a clause that can follow "because".
+            by: the user who revoked the token or deactivated the account.
         """
 
 
 @dataclass(frozen=True)
 class UnderWay:
-    """One thing that has not come to its end.
+    """An unfinished piece of work, such as an open change request.
 
     Attributes:
-        name: how people call it, such as ``CR-12``.
-        what: what it does and how it stands, as a sentence.
-        address: its page.
-        project_id: whose members may see it; None for what belongs to no project.
-        has_begun: it is being done, so that it is left to those who look after it there.
-        stop: ends it.
+        name: the display name, such as ``CR-12``.
+        what: a sentence that describes the work and its status.
+        url: the detail page.
+        project_id: the project whose members can see the item, or None.
+        has_begun: the work is already running, so a revocation does not stop it.
+        stop: stops the work.
     """
 
     name: str
@@ -75,26 +77,28 @@ class UnderWay:
 Source = Callable[[Cause], list[UnderWay]]
 
 
-def under_way(cause: Cause) -> list[UnderWay]:
-    """Return everything that the cause set in motion; a fixed number of queries."""
+def under_way(initiator: Cause) -> list[UnderWay]:
+    """Return all unfinished work that the initiator started. Runs a constant number of queries."""
     sources: list[Source] = [import_string(path) for path in settings.UNDER_WAY]
-    return [thing for source in sources for thing in source(cause)]
+    return [item for source in sources for item in source(initiator)]
 
 
-def stop_under_way(cause: Cause, *, subject: Any, by: User) -> list[UnderWay]:
-    """Stop what has not begun, and say so in the stream of the token or account; return what it was."""
-    waiting = [thing for thing in under_way(cause) if not thing.has_begun]
-    stopped = [thing for thing in waiting if thing.stop(why=cause.ended, by=by)]
+def stop_under_way(initiator: Cause, *, subject: Any, by: User) -> list[UnderWay]:
+    """Stop the work that has not started, record an audit event, and return the stopped items."""
+    pending = [item for item in under_way(initiator) if not item.has_begun]
+    stopped = [item for item in pending if item.stop(why=initiator.ended, by=by)]
     if stopped:
-        names = [thing.name for thing in stopped]
-        is_named = cause.token is None and cause.account.is_person
-        whose = f"the API token {cause.token.pk}" if cause.token else cause.account.username
+        names = [item.name for item in stopped]
+        is_personal = initiator.token is None and initiator.account.is_person
+        initiator_label = (
+            f"the API token {initiator.token.pk}" if initiator.token else initiator.account.username
+        )
         record(
             CatalogEvent.UNDER_WAY_STOPPED,
             subject=subject,
             by=by,
-            private={"account": name_of(cause.account)} if is_named else None,
-            **({} if is_named else {"account": whose}),
+            private={"account": name_of(initiator.account)} if is_personal else None,
+            **({} if is_personal else {"account": initiator_label}),
             what=in_words(names),
             number=len(names),
             names=names[:NAMED],
@@ -103,48 +107,51 @@ def stop_under_way(cause: Cause, *, subject: Any, by: User) -> list[UnderWay]:
 
 
 def decided(*, may_go_on: bool) -> str:
-    """Return what was decided about it, as the event of the revocation says it."""
+    """Return the value that the revocation's audit event stores for this decision."""
     return "goes on" if may_go_on else "stopped"
 
 
 def in_words(names: Sequence[str]) -> str:
-    """Return the first few names, and how many others there are."""
-    shown, others = names[:10], len(names) - 10
-    return ", ".join(shown) + (f" and {others} more" if others > 0 else "")
+    """Format the first ten names and the number of remaining ones."""
+    first_names, remaining = names[:10], len(names) - 10
+    return ", ".join(first_names) + (f" and {remaining} more" if remaining > 0 else "")
 
 
-def visible_to(viewer: User, things: Sequence[UnderWay]) -> list[UnderWay]:
-    """Return those that the viewer may see; one query."""
-    wanted = {thing.project_id for thing in things if thing.project_id is not None}
-    seen = set(
-        Project.objects.visible_to(viewer).filter(pk__in=wanted).values_list("pk", flat=True)
+def visible_to(viewer: User, items: Sequence[UnderWay]) -> list[UnderWay]:
+    """Return the items that the viewer can see. Runs one query."""
+    project_ids = {item.project_id for item in items if item.project_id is not None}
+    visible_ids = set(
+        Project.objects.visible_to(viewer).filter(pk__in=project_ids).values_list("pk", flat=True)
     )
-    return [thing for thing in things if thing.project_id is None or thing.project_id in seen]
+    return [item for item in items if item.project_id is None or item.project_id in visible_ids]
 
 
-def opened_by(cause: Cause, *, stream: str, column: str = "pk") -> Q:
-    """Return which rows the cause opened, by the first event in the stream of each.
+def opened_by(initiator: Cause, *, stream: str, column: str = "pk") -> Q:
+    """Return a filter for the rows that the initiator created, based on the first event of each row's stream.
 
     Args:
-        stream: the part of the streams' names before the number, such as ``change-request/``.
-        column: of that number.
+        stream: the stream name prefix, such as ``change-request/``.
+        column: the column with the number that follows the prefix.
     """
-    if cause.token is None:
+    if initiator.token is None:
         return Q()
     name = Concat(Value(stream), Cast(OuterRef(column), TextField()), output_field=TextField())
     first = Event.objects.filter(stream=name, stream_seq=1)
-    by_it = Q(Exists(first.filter(facts__source__token=cause.token.pk)))
-    if cause.account.is_person:
-        return by_it
-    # A machine has nothing but tokens. What it opened before events named them may have come by this one.
-    return by_it | Q(
+    used_token = Q(Exists(first.filter(facts__source__token=initiator.token.pk)))
+    if initiator.account.is_person:
+        return used_token
+    # Service accounts act only through tokens. Older events do not name the token, so they may be
+    # this one's.
+    return used_token | Q(
         Exists(
-            first.filter(facts__source__token__isnull=True, recorded_at__gt=cause.token.created_at)
+            first.filter(
+                facts__source__token__isnull=True, recorded_at__gt=initiator.token.created_at
+            )
         )
     )
 
 
-def named_by(token: ApiToken, event: EventName, part: str) -> list[int]:
-    """Return the numbers that the token's events of one kind name, such as those of what it issued."""
+def named_by(token: ApiToken, event: EventName, field_path: str) -> list[int]:
+    """Return the IDs stored in one field of the token's events of the given type."""
     events = Event.objects.filter(facts__source__token=token.pk, type=str(event))
-    return [number for number in events.values_list(f"facts__{part}", flat=True) if number]
+    return [number for number in events.values_list(f"facts__{field_path}", flat=True) if number]

@@ -1,4 +1,4 @@
-"""Pages of the app."""
+"""URL patterns for the catalog's pages."""
 
 from django.urls import URLPattern, URLResolver, path, register_converter
 
@@ -24,7 +24,7 @@ register_converter(UsernameConverter, "username")
 app_name = "catalog"
 
 PERSON = "people/<username:username>/"
-# "-" is no page of a person called "-": nobody's page has these parts.
+# The "-" segment keeps these paths from colliding with a user's pages.
 TEAMS = "people/-/teams/"
 TEAM = f"{TEAMS}<slug:slug>/"
 ROLES = "people/-/roles/"

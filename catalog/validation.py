@@ -1,4 +1,4 @@
-"""Input against what the models say: the one place that turns a bad value into an ``InvalidInput``."""
+"""Validate input against model fields and raise ``InvalidInput``."""
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
@@ -14,75 +14,71 @@ Complaints = dict[str, list[str]]
 
 
 def check_fields(row: models.Model, *names: str) -> None:
-    """Let the named fields of an unsaved or changed row pass, cleaned, or refuse them all at once.
+    """Validate and clean the named fields of a model instance.
 
     Raises:
-        InvalidInput: with every complaint under its field's name.
+        InvalidInput: with the errors of all invalid fields.
     """
     refuse(complaints_of(row, *names))
 
 
 def complaints_of(row: models.Model, *names: str) -> Complaints:
-    """Return what is wrong with the named fields, and leave the others cleaned in the row."""
-    complaints: Complaints = {}
+    """Return the errors of the named fields, and store the cleaned values of the valid ones."""
+    errors: Complaints = {}
     for name in names:
         value = getattr(row, name)
         field = row._meta.get_field(name)
         if not isinstance(field, models.Field):
-            raise TypeError(f"{name} is no column of {row._meta.label}.")
-        found = _of_wrong_type(field, value) or _of_wrong_text(value)
-        if not found:
-            found = _of_the_field(field, value, row)
-        if found:
-            complaints[name] = found
-    return complaints
+            raise TypeError(f"{name} is not a concrete field of {row._meta.label}.")
+        messages = _of_wrong_type(field, value) or _of_wrong_text(value)
+        if not messages:
+            messages = _of_the_field(field, value, row)
+        if messages:
+            errors[name] = messages
+    return errors
 
 
-def refuse(complaints: Mapping[str, list[str]]) -> None:
-    """Raise ``InvalidInput`` if there is anything to complain of."""
-    if complaints:
-        sentence = " ".join(f"{name}: {' '.join(found)}" for name, found in complaints.items())
-        raise InvalidInput(sentence, fields=dict(complaints))
+def refuse(errors: Mapping[str, list[str]]) -> None:
+    """Raise ``InvalidInput`` if there are any errors."""
+    if errors:
+        message = " ".join(f"{name}: {' '.join(messages)}" for name, messages in errors.items())
+        raise InvalidInput(message, fields=dict(errors))
 
 
 def check_text(field: str, value: object, *, longest: int) -> str:
-    """Return the value if it is text that can be stored.
+    """Return the value if it is a string that the database can store.
 
     Raises:
-        InvalidInput: it is not text, too long (in characters), or holds what is no text.
+        InvalidInput: the value is not a string, is too long, or contains invalid characters.
     """
     refuse(complaints_of_text(field, value, longest=longest))
     return str(value)
 
 
 def complaints_of_text(field: str, value: object, *, longest: int) -> Complaints:
-    """Return what keeps a value from being stored as text, under the field's name."""
+    """Return the errors that prevent storing the value as text, keyed by the field name."""
     if not isinstance(value, str):
-        return {field: [f"This must be text, not {_kind_of(value)}."]}
-    found = _of_wrong_text(value)
+        return {field: [f"Expected text, but got {_kind_of(value)}."]}
+    messages = _of_wrong_text(value)
     if len(value) > longest:
-        found.append(f"Use at most {longest} characters; this has {len(value)}.")
-    return {field: found} if found else {}
+        messages.append(f"Use at most {longest} characters (this value has {len(value)}).")
+    return {field: messages} if messages else {}
 
 
 def check_reason(reason: Any, *, ask: str, longest: int = 2000) -> str:
-    """Return why somebody does something; ``ask`` is what they read who say nothing.
+    """Return the stripped reason for an action.
 
     Raises:
-        InvalidInput: there is none, it is no text, or it is too long.
+        InvalidInput: the reason is empty (with ``required_message``), not text, or too long.
     """
-    said = check_text("reason", reason, longest=longest).strip()
-    if not said:
+    stripped = check_text("reason", reason, longest=longest).strip()
+    if not stripped:
         raise InvalidInput.of("reason", ask)
-    return said
+    return stripped
 
 
 def check_with(validator: Callable[[Any], None], field: str, value: object) -> None:
-    """Ask one of Django's validators, and refuse in our words.
-
-    Raises:
-        InvalidInput: the validator refuses the value.
-    """
+    """Run a Django validator and convert its error to ``InvalidInput``."""
     try:
         validator(value)
     except ValidationError as error:
@@ -90,30 +86,26 @@ def check_with(validator: Callable[[Any], None], field: str, value: object) -> N
 
 
 @contextmanager
-def refusing_duplicates(field: str, sentence: str) -> Iterator[None]:
-    """Turn a unique constraint's refusal into ``AlreadyExists``: also when two callers race.
-
-    Raises:
-        AlreadyExists: the database has such a row already.
-    """
+def refusing_duplicates(field: str, message: str) -> Iterator[None]:
+    """Convert a unique constraint violation to ``AlreadyExists``. Safe under concurrent inserts."""
     try:
         with transaction.atomic():
             yield
     except IntegrityError as error:
         if isinstance(error.__cause__, UniqueViolation):
-            raise AlreadyExists(sentence, fields={field: [sentence]}) from error
+            raise AlreadyExists(message, fields={field: [message]}) from error
         raise
 
 
-def apply_changes(row: models.Model, wanted: Mapping[str, Any]) -> dict[str, list[Any]]:
-    """Set what is wanted (None means "leave it"), check it, and return ``{field: [before, after]}``.
+def apply_changes(row: models.Model, values: Mapping[str, Any]) -> dict[str, list[Any]]:
+    """Set and validate the given values, skipping None, and return ``{field: [before, after]}``.
 
     Raises:
-        InvalidInput: a new value does not fit its field. The row in memory is then of no use.
+        InvalidInput: a value is invalid. Discard the instance in that case.
     """
     changed = {
         name: [getattr(row, name), value]
-        for name, value in wanted.items()
+        for name, value in values.items()
         if value is not None and value != getattr(row, name)
     }
     for name, (_, after) in changed.items():
@@ -123,7 +115,7 @@ def apply_changes(row: models.Model, wanted: Mapping[str, Any]) -> dict[str, lis
 
 
 def in_words(changed: Mapping[str, list[Any]]) -> str:
-    """Return what changed as a part of a sentence."""
+    """Format the changes for an audit event."""
     return ", ".join(
         f"{name.replace('_', ' ')} from {before or 'nothing'} to {after or 'nothing'}"
         for name, (before, after) in changed.items()
@@ -132,10 +124,10 @@ def in_words(changed: Mapping[str, list[Any]]) -> str:
 
 def _of_wrong_type(field: "models.Field[Any, Any]", value: object) -> list[str]:
     if isinstance(field, models.CharField | models.TextField) and not isinstance(value, str):
-        return [f"This must be text, not {_kind_of(value)}."]
-    whole = isinstance(value, int) and not isinstance(value, bool)
-    if isinstance(field, models.IntegerField) and not whole:
-        return [f"This must be a whole number, not {_kind_of(value)}."]
+        return [f"Expected text, but got {_kind_of(value)}."]
+    is_integer = isinstance(value, int) and not isinstance(value, bool)
+    if isinstance(field, models.IntegerField) and not is_integer:
+        return [f"Expected an integer, but got {_kind_of(value)}."]
     return []
 
 
@@ -145,15 +137,15 @@ def _of_wrong_text(value: object) -> list[str]:
     if "\x00" in value:
         return ["NUL characters are not allowed."]
     if any("\ud800" <= character <= "\udfff" for character in value):
-        return ["This is not Unicode text: it holds half a character."]
+        return ["The text is not valid Unicode: it contains an unpaired surrogate."]
     return []
 
 
 def _of_the_field(field: "models.Field[Any, Any]", value: object, row: models.Model) -> list[str]:
-    # Django holds a TextField's length in forms only.
-    longest = field.max_length if isinstance(field, models.TextField) else None
-    if longest is not None and isinstance(value, str) and len(value) > longest:
-        return [f"Use at most {longest} characters; this has {len(value)}."]
+    # Django enforces a TextField's max_length only in forms.
+    max_length = field.max_length if isinstance(field, models.TextField) else None
+    if max_length is not None and isinstance(value, str) and len(value) > max_length:
+        return [f"Use at most {max_length} characters (this value has {len(value)})."]
     try:
         setattr(row, field.name, field.clean(value, row))
     except ValidationError as error:
@@ -163,7 +155,7 @@ def _of_the_field(field: "models.Field[Any, Any]", value: object, row: models.Mo
 
 def _kind_of(value: object) -> str:
     names = {
-        bool: "true or false", int: "a number", float: "a number", list: "a list", dict: "an object",
+        bool: "a boolean", int: "a number", float: "a number", list: "a list", dict: "an object",
         type(None): "nothing",
     }  # fmt: skip
     return names.get(type(value), type(value).__name__)

@@ -1,4 +1,4 @@
-"""The verbs a role may hold."""
+"""Validate a role's permissions."""
 
 from collections.abc import Iterable
 
@@ -8,24 +8,24 @@ from catalog.permissions import Permission
 _SEEING = Permission.VIEW_PROJECT.codename
 
 
-def check_verbs(wanted: Iterable[str]) -> list[str]:
-    """Return the verbs in the order of their list, each once, without the prefix ``catalog.``.
+def check_verbs(permissions: Iterable[str]) -> list[str]:
+    """Return the permissions in canonical order, without duplicates or the ``catalog.`` prefix.
 
     Raises:
-        InvalidInput: there is no such verb, none at all, or the role could not see where it acts.
+        InvalidInput: a permission is unknown, or ``view_project`` is missing.
     """
-    wanted = wanted if isinstance(wanted, str) else list(wanted)
-    if isinstance(wanted, str) or not all(isinstance(verb, str) for verb in wanted):
-        raise InvalidInput.of("permissions", "This must be a list of permissions.")
-    asked = {verb.removeprefix("catalog.") for verb in wanted}
-    known = [permission.codename for permission in Permission]
-    if unknown := asked.difference(known):
+    permissions = permissions if isinstance(permissions, str) else list(permissions)
+    if isinstance(permissions, str) or not all(
+        isinstance(codename, str) for codename in permissions
+    ):
+        raise InvalidInput.of("permissions", "Expected a list of permissions.")
+    requested = {codename.removeprefix("catalog.") for codename in permissions}
+    valid = [permission.codename for permission in Permission]
+    if unknown := requested.difference(valid):
         raise InvalidInput.of(
             "permissions",
-            f"{', '.join(sorted(unknown))}: no such permission. There are {', '.join(known)}.",
+            f"Unknown permissions: {', '.join(sorted(unknown))}. Choose from {', '.join(valid)}.",
         )
-    if _SEEING not in asked:
-        raise InvalidInput.of(
-            "permissions", f"A role needs {_SEEING!r}: nobody can act where they see nothing."
-        )
-    return [verb for verb in known if verb in asked]
+    if _SEEING not in requested:
+        raise InvalidInput.of("permissions", f"Every role must include the {_SEEING!r} permission.")
+    return [codename for codename in valid if codename in requested]

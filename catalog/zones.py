@@ -1,4 +1,4 @@
-"""Time zones: the one in which somebody reads and types times, and how a moment is written there."""
+"""Time zone lookup, and timestamp formatting in the user's time zone."""
 
 import re
 from datetime import UTC, datetime
@@ -10,7 +10,7 @@ from django.core.exceptions import ValidationError
 from django.utils import timezone
 
 COOKIE: Final = "time_zone"
-"""In which the browser says where it is (static/gatehouse/theme.js)."""
+"""The cookie in which static/gatehouse/theme.js stores the browser's time zone."""
 
 LONGEST_NAME: Final = 64
 _REGIONS: Final = frozenset(
@@ -31,53 +31,52 @@ def _names() -> frozenset[str]:
 
 @cache
 def names_to_choose() -> tuple[str, ...]:
-    """Return the zones that are called after places, and UTC; old and technical names are known as well."""
+    """Return UTC and the geographic time zones. Legacy and technical names are valid but not offered."""
     return ("UTC", *sorted(name for name in _names() if name.partition("/")[0] in _REGIONS))
 
 
 def zone_named(name: str) -> ZoneInfo | None:
-    """Return the zone, or None if none has this name."""
+    """Return the time zone with this name, or None."""
     return ZoneInfo(name) if name in _names() else None
 
 
 def check_zone(name: str) -> None:
-    """Refuse a name that no zone has; a validator.
-
-    Raises:
-        ValidationError: there is no such time zone.
-    """
+    """Model field validator: raise ``ValidationError`` for an unknown time zone."""
     if name not in _names():
-        raise ValidationError("There is no time zone of this name; they are called Europe/Berlin.")
+        raise ValidationError("Unknown time zone. Use a name such as Europe/Berlin.")
 
 
-def in_words(moment: datetime, *, with_seconds: bool = False) -> str:
-    """Return ``23 Nov 2026, 15:05 CET``: in the reader's zone, which is named."""
-    there = moment.astimezone(timezone.get_current_timezone())
-    seconds = f":{there:%S}" if with_seconds else ""
-    return f"{there.day} {there:%b %Y, %H:%M}{seconds} {short_name(there)}"
+def in_words(timestamp: datetime, *, with_seconds: bool = False) -> str:
+    """Format a timestamp in the user's time zone, such as ``23 Nov 2026, 15:05 CET``."""
+    local = timestamp.astimezone(timezone.get_current_timezone())
+    seconds = f":{local:%S}" if with_seconds else ""
+    return f"{local.day} {local:%b %Y, %H:%M}{seconds} {short_name(local)}"
 
 
-def short_name(moment: datetime) -> str:
-    """Return what the clocks of the moment's zone are called then: ``CEST``, or ``UTC+04``.
+def short_name(timestamp: datetime) -> str:
+    """Return the time zone abbreviation at this timestamp, such as ``CEST`` or ``UTC+04``.
 
-    Many zones have a number for a name, which alone would look like a part of the time.
+    Numeric abbreviations get the prefix ``UTC`` so that they do not look like part of the time.
     """
-    name = moment.tzname() or "UTC"
+    name = timestamp.tzname() or "UTC"
     return f"UTC{name}" if name[0] in "+-" else name
 
 
-def with_own_times(sentence: str) -> str:
-    """Return a sentence of ours with its moments in the reader's zone.
+def with_own_times(message: str) -> str:
+    """Convert the UTC timestamps in a message to the user's time zone.
 
-    Sentences are written once for the log, the API and everybody, with ``2026-11-23 14:05 UTC`` or
-    ``2026-11-23T14:05:00Z``.
+    Messages are shared by the audit log, the API and all users, so they contain timestamps such as
+    ``2026-11-23 14:05 UTC`` or ``2026-11-23T14:05:00Z``.
     """
-    return _IN_A_SENTENCE.sub(_there, sentence)
+    return _IN_A_SENTENCE.sub(_there, message)
 
 
-def _there(found: re.Match[str]) -> str:
+def _there(match: re.Match[str]) -> str:
     try:
-        moment = datetime.fromisoformat(f"{found[1]}{found[2] or ''}").replace(tzinfo=UTC)
-        return in_words(moment, with_seconds=bool(found[2]))
-    except (ValueError, OverflowError):  # somebody's own text: the 31st of February, or the year 1
-        return found[0]
+        timestamp = datetime.fromisoformat(f"{match[1]}{match[2] or ''}").replace(tzinfo=UTC)
+        return in_words(timestamp, with_seconds=bool(match[2]))
+    except (
+        ValueError,
+        OverflowError,
+    ):  # an invalid date in user text, such as February 31 or the year 1
+        return match[0]

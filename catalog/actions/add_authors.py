@@ -1,4 +1,4 @@
-"""Authors of a version who were missing when it was registered."""
+"""Add authors who were missing when a version was registered."""
 
 from collections.abc import Mapping, Sequence
 
@@ -23,31 +23,31 @@ def add_authors(
     authors_since: str = "",
     by: User,
 ) -> ArtifactVersion:
-    """Say who else wrote it. Nobody is ever taken off the list, and whoever adds to it may not sign for it.
+    """Add authors to a version. Authors cannot be removed, and the user who adds them cannot approve it.
 
     Args:
-        authors_since: a commit; with these, the list names everybody of all commits after it.
+        authors_since: the commit after which the author list is now complete.
 
     Raises:
-        NotPermitted: without ``register_artifact`` there.
-        InvalidInput: no author is new, or a field does not fit.
+        NotPermitted: without ``register_artifact`` in the project.
+        InvalidInput: no author is new, or a field is invalid.
     """
     version = locked(version)
     project = version.artifact.project
     require(Permission.REGISTER_ARTIFACT, by, project)
     version.authors_since = authors_since or version.authors_since
-    given, complaints = check_authors(authors)
-    refuse(complaints | complaints_of(version, "authors_since"))
-    new = [author for author in given if author not in version.authors]
-    _refuse_what_says_nothing(version, new, authors_since)
-    version.authors = [*version.authors, *new]
+    submitted, errors = check_authors(authors)
+    refuse(errors | complaints_of(version, "authors_since"))
+    new_authors = [author for author in submitted if author not in version.authors]
+    _refuse_what_says_nothing(version, new_authors, authors_since)
+    version.authors = [*version.authors, *new_authors]
     version.authors_named_by = sorted({*version.authors_named_by, by.pk})
     version.save(update_fields=["authors", "authors_since", "authors_named_by"])
     record(
         CatalogEvent.AUTHORS_ADDED,
         subject=version,
         by=by,
-        private={"authors": in_words(new) or "nobody else"},
+        private={"authors": in_words(new_authors) or "nobody else"},
         number_of_authors=len(version.authors),
         authors_since=version.authors_since,
     )
@@ -56,11 +56,11 @@ def add_authors(
 
 
 def _refuse_what_says_nothing(
-    version: ArtifactVersion, new: Sequence[Mapping[str, str]], authors_since: str
+    version: ArtifactVersion, new_authors: Sequence[Mapping[str, str]], authors_since: str
 ) -> None:
-    if not new and not authors_since:
-        raise InvalidInput.of("authors", f"{version} names all of them already.")
-    if len(version.authors) + len(new) > MOST_AUTHORS:
-        raise InvalidInput.of("authors", f"A version names at most {MOST_AUTHORS} authors.")
-    if not version.authors and not new:
-        raise InvalidInput.of("authors", f"{version} names no author yet. Name at least one.")
+    if not new_authors and not authors_since:
+        raise InvalidInput.of("authors", f"{version} already lists all of these authors.")
+    if len(version.authors) + len(new_authors) > MOST_AUTHORS:
+        raise InvalidInput.of("authors", f"A version can have at most {MOST_AUTHORS} authors.")
+    if not version.authors and not new_authors:
+        raise InvalidInput.of("authors", f"{version} has no authors yet. Add at least one.")

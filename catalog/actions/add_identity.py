@@ -1,4 +1,4 @@
-"""A name under which commits, runs and models carry a person as their author."""
+"""Link an author identity, such as a commit email address, to an account."""
 
 from audit.personal import about, name_of
 from audit.record import record
@@ -16,27 +16,28 @@ from catalog.validation import check_fields, refusing_duplicates
 
 @reviewed_action("add_identity")
 def add_identity(person: User, *, kind: str, value: str, by: User) -> Identity:
-    """Note an identity. It decides who may not sign what, so nobody notes their own.
+    """Link an identity. Users cannot link their own, because identities determine who can approve.
 
     Raises:
-        NotPermitted: without the portal permission ``manage_people``, or for the own account.
-        InvalidInput: a field does not fit.
-        AlreadyExists: it is somebody's identity already.
+        NotPermitted: without the global permission ``manage_people``, or for the user's own
+            account.
+        InvalidInput: a field is invalid.
+        AlreadyExists: the identity is already linked.
         ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     person = locked(person)
     require_portal(PortalPermission.MANAGE_PEOPLE, by)
-    if person.kind != UserKind.SERVICE:  # a bot has commits too
+    if person.kind != UserKind.SERVICE:  # service accounts can author commits too
         require_authority_over(person, by)
-    refuse_oneself(person, by, "decide under which names your own work is known")
+    refuse_oneself(person, by, "change your own linked identities")
     identity = Identity(user=person, kind=kind, value=value)
     check_fields(identity, "kind", "value")
     if kind == IdentityKind.EMAIL:
         _check_address(identity.value)
-    taken = "This identity is noted already, here or for somebody else."
+    duplicate_message = "This identity is already linked to this or another account."
     if kind == IdentityKind.EMAIL and _is_anothers_address(identity):
-        raise AlreadyExists(taken, fields={"value": [taken]})
-    with refusing_duplicates("value", taken):
+        raise AlreadyExists(duplicate_message, fields={"value": [duplicate_message]})
+    with refusing_duplicates("value", duplicate_message):
         identity.save(force_insert=True)
     review_identity_addition(person, identity.value, by=by)
     record(
@@ -51,12 +52,10 @@ def add_identity(person: User, *, kind: str, value: str, by: User) -> Identity:
 
 
 def _check_address(value: str) -> None:
-    # No more than this: commits carry addresses such as build@runner-7, that no mail could reach.
+    # Deliberately lenient: commits can have undeliverable addresses such as build@runner-7.
     name, at, host = value.rpartition("@")
     if not (name and at and host):
-        raise InvalidInput.of(
-            "value", "An e-mail address has a name, an @ and a host, as in priya@example.com."
-        )
+        raise InvalidInput.of("value", "Enter an email address such as priya@example.com.")
 
 
 def _is_anothers_address(identity: Identity) -> bool:

@@ -1,4 +1,4 @@
-"""Somebody joins a team, and gets its roles."""
+"""Add a user to a team."""
 
 from audit.personal import name_of
 from audit.record import record
@@ -16,22 +16,22 @@ from catalog.reach import projects_of_team
 
 @reviewed_action("add_team_member")
 def add_team_member(team: Team, person: User, *, by: User) -> Team:
-    """Add a person to a team, wherever the team has roles.
+    """Add a user to a team, which grants them all of the team's roles.
 
     Raises:
-        NotPermitted: without the portal permission ``manage_people``, or for oneself.
-        InvalidInput: the account is no active person's.
-        AlreadyExists: they are a member already.
+        NotPermitted: without the global permission ``manage_people``, or when adding oneself.
+        InvalidInput: the account is not an active personal account.
+        AlreadyExists: the user is already a member.
         ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     person = locked(person)
     team = locked(team)
     require_portal(PortalPermission.MANAGE_PEOPLE, by)
-    refuse_oneself(person, by, "add yourself to a team, whose roles you would get")
+    refuse_oneself(person, by, "add yourself to a team")
     if not (person.is_person and person.is_active):
-        raise InvalidInput.of("user", f"{person.username} is no active person's account.")
+        raise InvalidInput.of("user", f"{person.username} is not an active personal account.")
     if team.members.filter(pk=person.pk).exists():
-        raise AlreadyExists(f"{person.display_name} is in the team {team.slug} already.")
+        raise AlreadyExists(f"{person.display_name} is already a member of the team {team.slug}.")
     review_team_member(team, person)
     team.members.add(person)
     sync_grants(*locked_projects(projects_of_team(team)))

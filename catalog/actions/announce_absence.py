@@ -1,4 +1,4 @@
-"""Somebody will be away."""
+"""Record a user's absence."""
 
 from datetime import datetime, timedelta
 from typing import Final
@@ -20,31 +20,35 @@ LONGEST: Final = timedelta(days=366)
 
 @transaction.atomic(durable=True)
 def announce_absence(person: User, *, starts_at: datetime, ends_at: datetime, by: User) -> Absence:
-    """Say from when until when; everybody for everybody else needs ``manage_people``.
+    """Create an absence.
 
     Raises:
-        NotPermitted: for somebody else, without the portal permission.
-        InvalidInput: it is over already, ends before it begins, lasts more than a year, or overlaps another.
+        NotPermitted: for another user, without the global permission ``manage_people``.
+        InvalidInput: the period is in the past, ends before it starts, exceeds a year, or overlaps
+            another.
     """
     person = locked(person)
     if person.pk != by.pk:
         require_portal(PortalPermission.MANAGE_PEOPLE, by)
     if not person.is_person:
-        raise InvalidInput.of("person", "Only people are away.")
+        raise InvalidInput.of("person", "Service accounts cannot have absences.")
     if not max(starts_at, timezone.now()) < ends_at <= starts_at + LONGEST:
-        raise InvalidInput.of("ends_at", "It ends after it begins, in the future, within a year.")
+        raise InvalidInput.of(
+            "ends_at",
+            "The end must be in the future, after the start, and within a year of the start.",
+        )
     if Absence.objects.ahead().filter(person=person, starts_at__lt=ends_at, ends_at__gt=starts_at):
         raise InvalidInput.of(
-            "starts_at", "There is an absence at that time already. End it first."
+            "starts_at", "This period overlaps an existing absence. End that absence first."
         )
-    made = Absence.objects.create(person=person, starts_at=starts_at, ends_at=ends_at)
-    when = f"{starts_at:%Y-%m-%d %H:%M} to {ends_at:%Y-%m-%d %H:%M} UTC"
+    absence = Absence.objects.create(person=person, starts_at=starts_at, ends_at=ends_at)
+    period = f"{starts_at:%Y-%m-%d %H:%M} to {ends_at:%Y-%m-%d %H:%M} UTC"
     record(
         CatalogEvent.ABSENCE_ANNOUNCED,
         subject=person,
         by=by,
-        private={"when": about(person, when)},
-        absence=made.pk,
+        private={"when": about(person, period)},
+        absence=absence.pk,
     )
     reevaluate_projects_of(person)
-    return made
+    return absence

@@ -1,4 +1,4 @@
-"""A person's name, job title, e-mail address and time zone."""
+"""Update a user's name, job title, email address or time zone."""
 
 from audit.personal import name_of
 from audit.record import record
@@ -24,15 +24,16 @@ def change_person(
     time_zone: str | None = None,
     by: User,
 ) -> User:
-    """Change what is given. Everybody may change their own, but for the e-mail address.
+    """Update the given fields. Users can edit their own profile, except for the email address.
 
-    A new e-mail address is noted as an identity beside the old one, which stays: commits made under it
-    are still theirs.
+    A new email address is added as a linked identity. The old one stays linked, so earlier commits
+    are still attributed to the user.
 
     Raises:
-        NotPermitted: without the portal permission ``manage_people``, or for the own e-mail address.
-        InvalidInput: a field does not fit, or the address is somebody else's.
-        AlreadyExists: the address is noted as somebody else's identity.
+        NotPermitted: without the global permission ``manage_people``, or for the user's own email
+            address.
+        InvalidInput: a field is invalid, or another user has the email address.
+        AlreadyExists: the email address is linked to another account.
         ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     person = locked(person)
@@ -58,7 +59,7 @@ def change_person(
         subject=person,
         by=by,
         private={"person": name_of(person)},
-        # The names of the fields only: what is in them is personal.
+        # Field names only: the values are personal data.
         what=", ".join(name.replace("_", " ") for name in changed),
     )
     if "email" in changed:
@@ -71,16 +72,18 @@ def _permit(person: User, *, email: str | None, by: User) -> None:
         require_portal(PortalPermission.MANAGE_PEOPLE, by)
         require_authority_over(person, by)
     elif email is not None and email != person.email:
-        refuse_oneself(person, by, "change your own e-mail address, which tells what you wrote")
+        refuse_oneself(
+            person, by, "change your own email address, because it identifies your commits"
+        )
 
 
 def _note_address(person: User) -> None:
     if not person.email:
         return
-    others = User.objects.exclude(pk=person.pk)
-    if others.filter(email__iexact=person.email).exists():
-        raise InvalidInput.of("email", "Somebody else has this e-mail address.")
-    known = Identity.objects.filter(kind=IdentityKind.EMAIL, value__iexact=person.email)
-    if not known.filter(user=person).exists():
-        with refusing_duplicates("email", "This e-mail address is known as somebody else's."):
+    other_users = User.objects.exclude(pk=person.pk)
+    if other_users.filter(email__iexact=person.email).exists():
+        raise InvalidInput.of("email", "Another user already has this email address.")
+    identities = Identity.objects.filter(kind=IdentityKind.EMAIL, value__iexact=person.email)
+    if not identities.filter(user=person).exists():
+        with refusing_duplicates("email", "This email address is linked to another account."):
             Identity.objects.create(user=person, kind=IdentityKind.EMAIL, value=person.email)

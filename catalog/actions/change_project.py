@@ -1,4 +1,4 @@
-"""A project's name, description and risk tier."""
+"""Update a project's name, description or risk tier."""
 
 from typing import Any
 
@@ -28,12 +28,12 @@ def change_project(
     risk_tier: str | None = None,
     by: User,
 ) -> Project:
-    """Change what is given; None leaves a field as it is. Without a difference nothing is recorded.
+    """Update the given fields, skipping None. Records an audit event only if a value changed.
 
     Raises:
-        NotPermitted: without ``manage_project`` there, or without permission over a rule that the new risk
-            tier escapes.
-        InvalidInput: a field does not fit.
+        NotPermitted: without ``manage_project``, or without permission over a rule that the new
+            risk tier escapes.
+        InvalidInput: a field is invalid.
         ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     project = locked(project)
@@ -45,8 +45,8 @@ def change_project(
         _review_risk_tier(project, changed, by)
     if changed:
         project.save(update_fields=changed)
-        what = in_words(changed)
-        record(CatalogEvent.PROJECT_CHANGED, subject=project, by=by, what=what, changed=changed)
+        summary = in_words(changed)
+        record(CatalogEvent.PROJECT_CHANGED, subject=project, by=by, what=summary, changed=changed)
     return project
 
 

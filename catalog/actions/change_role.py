@@ -1,4 +1,4 @@
-"""What a custom role is called and what its holders may do."""
+"""Update a custom role."""
 
 from collections.abc import Iterable
 
@@ -25,22 +25,22 @@ def change_role(
     permissions: Iterable[str] | None = None,
     by: User,
 ) -> Role:
-    """Change a custom role, for everybody who has it, at once.
+    """Update a custom role. The change applies immediately to all users who have it.
 
     Raises:
-        NotPermitted: without the portal permission ``manage_people``, or for a role one has.
+        NotPermitted: without the global permission ``manage_people``, or if ``by`` has the role.
         Conflict: the role is built in.
-        InvalidInput: a field does not fit, or there is no such verb.
+        InvalidInput: a field is invalid or a permission is unknown.
         ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     role = locked(role)
     require_portal(PortalPermission.MANAGE_PEOPLE, by)
     if role.built_in:
         raise Conflict(
-            f"The role {role.slug} is built in and stays as it is; create a role of your own instead."
+            f"The built-in role {role.slug} cannot be changed. Create a custom role instead."
         )
     if not administers(by) and holders_of(role).filter(pk=by.pk).exists():
-        raise NotPermitted("You may not change a role that you have yourself.")
+        raise NotPermitted("You cannot change a role that is assigned to you.")
     before = role.permissions
     changed = apply_changes(role, {"title": title, "description": description})
     if permissions is not None:
@@ -63,7 +63,7 @@ def change_role(
 
 
 def _in_words(role: Role, changed: dict[str, list[object]]) -> str:
-    words = [f"{name} is now {getattr(role, name)!r}" for name in changed if name != "permissions"]
+    parts = [f"{name} is now {getattr(role, name)!r}" for name in changed if name != "permissions"]
     if "permissions" in changed:
-        words.append(f"it holds {', '.join(role.permissions)}")
-    return "; ".join(words)
+        parts.append(f"permissions are now {', '.join(role.permissions)}")
+    return "; ".join(parts)

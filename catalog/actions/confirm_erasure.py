@@ -1,4 +1,4 @@
-"""Confirm an erasure that somebody else asked for."""
+"""Confirm an erasure that another user requested."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -20,20 +20,20 @@ ERASE = "catalog.erase"
 
 @transaction.atomic(durable=True)
 def confirm_erasure(erasure_id: int, *, by: User) -> Erasure:
-    """Let a worker carry it out. There is no way back once it has.
+    """Confirm the erasure and enqueue it. It cannot be undone once it has run.
 
     Raises:
-        NotPermitted: without the portal permission ``manage_privacy``, by whoever asked for it, or by
-            whose data it is.
-        WrongMoment: it does not wait for a second person.
-        Held: a legal hold keeps the data.
+        NotPermitted: without the global permission ``manage_privacy``, or if ``by`` is the
+            requester or the data subject.
+        InvalidState: the erasure is not awaiting confirmation.
+        UnderLegalHold: the data is under a legal hold.
     """
     require_portal(PortalPermission.MANAGE_PRIVACY, by)
     erasure = locked_erasure(erasure_id)
     if by.pk in {erasure.requested_by_id, erasure.account_id}:
         raise NotPermitted(
-            "An erasure takes two: who asked for it, or whose data it is, does not confirm it. Somebody "
-            "else who may erase personal data does."
+            "You cannot confirm an erasure that you requested or that concerns your own data. "
+            "Ask another user with the manage_privacy permission."
         )
     state = moved(erasure, ErasureVerb.CONFIRM)
     refuse_under_legal_hold(erasure.account)

@@ -1,4 +1,4 @@
-"""A new environment on a project's path."""
+"""Add an environment to a project."""
 
 from django.db import transaction
 from django.db.models import Max
@@ -28,13 +28,13 @@ def create_environment(
     protect_after_setup: bool = False,
     by: User,
 ) -> Environment:
-    """Add an environment; without a position it comes last. Memberships without limits hold there too.
+    """Create an environment, by default last in the promotion order. Project-wide roles apply to it.
 
     Raises:
         NotPermitted: without ``manage_project``.
-        InvalidInput: a field does not fit.
+        InvalidInput: a field is invalid.
         AlreadyExists: the name or the position is taken.
-        WrongMoment: the project is archived.
+        InvalidState: the project is archived.
     """
     project = locked(project)
     require(Permission.MANAGE_PROJECT, by, project)
@@ -48,8 +48,10 @@ def create_environment(
     check_position(environment.position)
     taken_by = project.environments.filter(position=environment.position).first()
     if taken_by:
-        sentence = f"Position {position} of the path is {taken_by.name}'s; choose another."
-        raise AlreadyExists(sentence, fields={"position": [sentence]})
+        message = (
+            f"Position {position} is already used by {taken_by.name}. Choose another position."
+        )
+        raise AlreadyExists(message, fields={"position": [message]})
     check_name_is_free(environment)
     environment.save(force_insert=True)
     sync_grants(project)

@@ -1,4 +1,4 @@
-"""A new account for a person."""
+"""Create a personal account."""
 
 from django.db import transaction
 
@@ -26,21 +26,20 @@ def create_person(
     is_superuser: bool = False,
     by: User,
 ) -> User:
-    """Create an account. Without a password it cannot sign in until one is set.
+    """Create a user. Without a password, the user cannot sign in until one is set.
 
-    The e-mail address is also noted as an identity, so that the person's commits are known as theirs, and
-    stay known when the address changes.
-
-    ``password_is_given`` says that somebody hands the password over: the person is asked for another one.
+    The email address is also added as a linked identity, so commits stay attributed to the user if
+    the address changes. ``password_is_given`` marks the password as temporary.
 
     Raises:
-        NotPermitted: without the portal permission ``manage_people``; superusers are made by superusers.
-        InvalidInput: a field does not fit, or the password is too weak.
-        AlreadyExists: the user name or the e-mail address is somebody else's.
+        NotPermitted: without the global permission ``manage_people``. Only superusers can create
+            superusers.
+        InvalidInput: a field is invalid, or the password is too weak.
+        AlreadyExists: the username or the email address is taken.
     """
     require_portal(PortalPermission.MANAGE_PEOPLE, by)
     if is_superuser:
-        require_superuser(by, "make a superuser")
+        require_superuser(by, "create a superuser")
     person = User(
         username=username,
         full_name=full_name,
@@ -53,12 +52,12 @@ def create_person(
     check_fields(person, "username", "full_name", "email", "job_title")
     if password is not None:
         check_password(password, person)
-    person.set_password(password)  # None: no password fits
-    with refusing_duplicates("username", f"There is an account {username!r} already."):
+    person.set_password(password)  # None sets an unusable password
+    with refusing_duplicates("username", f"An account named {username!r} already exists."):
         _refuse_taken_address(person)
         person.save(force_insert=True)
     if person.email:
-        with refusing_duplicates("email", "This e-mail address is known as somebody else's."):
+        with refusing_duplicates("email", "This email address is linked to another account."):
             Identity.objects.create(user=person, kind=IdentityKind.EMAIL, value=person.email)
     record(
         CatalogEvent.PERSON_CREATED,
@@ -74,4 +73,4 @@ def create_person(
 
 def _refuse_taken_address(person: User) -> None:
     if person.email and User.objects.filter(email__iexact=person.email).exists():
-        raise InvalidInput.of("email", "Somebody else has this e-mail address.")
+        raise InvalidInput.of("email", "Another user already has this email address.")

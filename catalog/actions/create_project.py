@@ -1,4 +1,4 @@
-"""A new project, with whoever made it as its administrator."""
+"""Create a project."""
 
 from django.db import transaction
 
@@ -19,8 +19,8 @@ def create_project(
     """Create a project and make ``by`` its administrator.
 
     Raises:
-        NotPermitted: without the portal permission ``add_project``.
-        InvalidInput: a field does not fit.
+        NotPermitted: without the global permission ``add_project``.
+        InvalidInput: a field is invalid.
         AlreadyExists: the slug is taken.
     """
     require_portal(PortalPermission.ADD_PROJECT, by)
@@ -28,11 +28,13 @@ def create_project(
         slug=slug, name=name, risk_tier=risk_tier, description=description, created_by=by
     )
     check_fields(project, "slug", "name", "risk_tier", "description")
-    with refusing_duplicates("slug", f"There is a project {slug!r} already; choose another slug."):
+    with refusing_duplicates(
+        "slug", f"A project with the slug {slug!r} already exists. Choose another slug."
+    ):
         project.save(force_insert=True)
     if by.is_person:
-        first_role = Role.objects.get(slug=FIRST_ROLE)
-        Membership.objects.create(project=project, user=by, role=first_role, created_by=by)
+        creator_role = Role.objects.get(slug=FIRST_ROLE)
+        Membership.objects.create(project=project, user=by, role=creator_role, created_by=by)
     sync_grants(project)
     record(
         CatalogEvent.PROJECT_CREATED,

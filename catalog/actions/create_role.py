@@ -1,4 +1,4 @@
-"""A role of one's own beside the built-in ones."""
+"""Create a custom role."""
 
 from collections.abc import Iterable
 
@@ -16,18 +16,20 @@ from catalog.verbs import check_verbs
 def create_role(
     *, slug: str, title: str, permissions: Iterable[str], description: str = "", by: User
 ) -> Role:
-    """Create a role: a named set of verbs, such as ``["view_project", "approve_change"]``.
+    """Create a role with permissions such as ``["view_project", "approve_change"]``.
 
     Raises:
-        NotPermitted: without the portal permission ``manage_people``.
-        InvalidInput: a field does not fit, or there is no such verb.
+        NotPermitted: without the global permission ``manage_people``.
+        InvalidInput: a field is invalid or a permission is unknown.
         AlreadyExists: the slug is taken.
     """
     require_portal(PortalPermission.MANAGE_PEOPLE, by)
     role = Role(slug=slug, title=title, description=description)
     check_fields(role, "slug", "title", "description")
     role.permissions = check_verbs(permissions)
-    with refusing_duplicates("slug", f"There is a role {slug!r} already; choose another slug."):
+    with refusing_duplicates(
+        "slug", f"A role with the slug {slug!r} already exists. Choose another slug."
+    ):
         role.save(force_insert=True)
     record(
         CatalogEvent.ROLE_CREATED,

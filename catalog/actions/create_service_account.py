@@ -1,4 +1,4 @@
-"""A machine that may act in one project."""
+"""Create a service account."""
 
 from django.db import transaction
 
@@ -15,28 +15,28 @@ from catalog.validation import check_fields, check_text, check_with, refusing_du
 def create_service_account(
     project: Project, *, username: str, description: str = "", by: User
 ) -> ServiceAccount:
-    """Create a service account of the project. It may do nothing until it gets a role there.
+    """Create a service account in the project. It has no permissions until it is assigned a role.
 
     Raises:
-        NotPermitted: without ``manage_service_accounts`` there.
-        InvalidInput: a field does not fit; the user name is a slug.
-        AlreadyExists: there is an account of that name.
+        NotPermitted: without ``manage_service_accounts`` in the project.
+        InvalidInput: a field is invalid. The username must be a slug.
+        AlreadyExists: the username is taken.
     """
     project = locked(project)
     require(Permission.MANAGE_SERVICE_ACCOUNTS, by, project)
     check_with(SLUG, "username", check_text("username", username, longest=63))
-    machine = User(username=username, kind=UserKind.SERVICE)
-    machine.set_unusable_password()
-    account = ServiceAccount(user=machine, project=project, description=description, created_by=by)
+    user = User(username=username, kind=UserKind.SERVICE)
+    user.set_unusable_password()
+    account = ServiceAccount(user=user, project=project, description=description, created_by=by)
     check_fields(account, "description")
-    with refusing_duplicates("username", f"There is an account {username!r} already."):
-        machine.save(force_insert=True)
+    with refusing_duplicates("username", f"An account named {username!r} already exists."):
+        user.save(force_insert=True)
     account.save(force_insert=True)
     record(
         CatalogEvent.SERVICE_ACCOUNT_CREATED,
         subject=project,
         by=by,
-        account=machine.username,
-        account_id=machine.pseudonym,
+        account=user.username,
+        account_id=user.pseudonym,
     )
     return account

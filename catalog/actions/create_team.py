@@ -1,4 +1,4 @@
-"""A new team."""
+"""Create a team."""
 
 from django.db import transaction
 
@@ -11,17 +11,19 @@ from catalog.validation import check_fields, refusing_duplicates
 
 @transaction.atomic(durable=True)
 def create_team(*, slug: str, name: str, by: User) -> Team:
-    """Create a team without members.
+    """Create an empty team.
 
     Raises:
-        NotPermitted: without the portal permission ``manage_people``.
-        InvalidInput: a field does not fit.
+        NotPermitted: without the global permission ``manage_people``.
+        InvalidInput: a field is invalid.
         AlreadyExists: the slug is taken.
     """
     require_portal(PortalPermission.MANAGE_PEOPLE, by)
     team = Team(slug=slug, name=name)
     check_fields(team, "slug", "name")
-    with refusing_duplicates("slug", f"There is a team {slug!r} already; choose another slug."):
+    with refusing_duplicates(
+        "slug", f"A team with the slug {slug!r} already exists. Choose another slug."
+    ):
         team.save(force_insert=True)
     record(CatalogEvent.TEAM_CREATED, subject=team, by=by, name=team.name)
     return team

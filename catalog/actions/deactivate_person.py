@@ -1,4 +1,4 @@
-"""Somebody leaves: the account stays as the name of what it did, and may do nothing more."""
+"""Deactivate a user. The account remains so that past actions stay attributed to it."""
 
 from collections.abc import Iterable
 
@@ -19,19 +19,18 @@ from catalog.under_way import Cause, decided, stop_under_way
 
 
 @transaction.atomic(durable=True)
-def deactivate_person(person: User, *, may_go_on: bool = False, by: User) -> User:
-    """Deactivate an account. Its tokens are revoked for good, its grants end; doing it twice is no harm.
+def deactivate_person(person: User, *, keep_pending_work: bool = False, by: User) -> User:
+    """Deactivate a user, revoke their tokens permanently and remove their grants. Idempotent.
 
-    What the person set in motion and has not begun is stopped. Their signatures count no more in any case.
-
-    Args:
-        may_go_on: leave what they set in motion alone.
+    Their pending work is stopped unless ``keep_pending_work`` is set. Their unused approvals stop
+    counting either way.
 
     Raises:
-        NotPermitted: without the portal permission ``manage_people``, or for the own account.
-        Conflict: it is the last active superuser.
+        NotPermitted: without the global permission ``manage_people``, or for the user's own
+            account.
+        Conflict: the user is the last active superuser.
     """
-    # All superusers are locked, so that two of them cannot deactivate each other at once.
+    # Lock all superusers, so that two of them cannot deactivate each other concurrently.
     superusers = list(
         User.objects.select_for_update(no_key=True).filter(is_superuser=True).order_by("pk")
     )
@@ -41,8 +40,8 @@ def deactivate_person(person: User, *, may_go_on: bool = False, by: User) -> Use
     refuse_oneself(person, by, "deactivate your own account")
     if person.is_active:
         _refuse_last(person, superusers)
-        _close(person, may_go_on=may_go_on, by=by)
-    if not may_go_on:
+        _close(person, keep_pending_work=keep_pending_work, by=by)
+    if not keep_pending_work:
         stop_under_way(Cause(person), subject=person, by=by)
     return person
 
@@ -51,19 +50,19 @@ def _refuse_last(person: User, superusers: Iterable[User]) -> None:
     others = [other for other in superusers if other.is_active and other.pk != person.pk]
     if person.is_superuser and not others:
         raise Conflict(
-            f"{person.display_name} is the last active superuser, without whom nobody could "
-            "administer the portal. Make another superuser first."
+            f"Cannot deactivate {person.display_name}, the last active superuser. Create another "
+            "superuser first."
         )
 
 
-def _close(person: User, *, may_go_on: bool, by: User) -> None:
+def _close(person: User, *, keep_pending_work: bool, by: User) -> None:
     person.is_active = False
     person.save(update_fields=["is_active"])
     revoked = person.api_tokens.filter(revoked_at=None).update(
-        revoked_at=timezone.now(), work_is_stopped=not may_go_on
+        revoked_at=timezone.now(), work_is_stopped=not keep_pending_work
     )
     sync_grants(*locked_projects(projects_of(person)))
-    if person.is_superuser:  # has access without any grant
+    if person.is_superuser:  # superusers have access without grants
         handle_access_removed([])
     record(
         CatalogEvent.PERSON_DEACTIVATED,
@@ -71,5 +70,5 @@ def _close(person: User, *, may_go_on: bool, by: User) -> None:
         by=by,
         private={"person": name_of(person)},
         tokens_revoked=revoked,
-        under_way=decided(may_go_on=may_go_on),
+        under_way=decided(may_go_on=keep_pending_work),
     )

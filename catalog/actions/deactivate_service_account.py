@@ -1,4 +1,4 @@
-"""A machine that shall act no more."""
+"""Deactivate a service account."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -14,37 +14,34 @@ from catalog.under_way import Cause, decided, stop_under_way
 
 @transaction.atomic(durable=True)
 def deactivate_service_account(
-    account: ServiceAccount, *, may_go_on: bool = False, by: User
+    account: ServiceAccount, *, keep_pending_work: bool = False, by: User
 ) -> ServiceAccount:
-    """Deactivate the account for good: its tokens are revoked and its grants end. Twice is no harm.
+    """Permanently deactivate the account, revoke its tokens and remove its grants. Idempotent.
 
-    What it set in motion and has not begun is stopped.
-
-    Args:
-        may_go_on: leave that alone.
+    Its pending work is stopped unless ``keep_pending_work`` is set.
 
     Raises:
         NotPermitted: without ``manage_service_accounts`` in its project.
     """
-    machine = locked(account.user)
+    user = locked(account.user)
     project = locked(account.project)
     require(Permission.MANAGE_SERVICE_ACCOUNTS, by, project)
-    if machine.is_active:
-        machine.is_active = False
-        machine.save(update_fields=["is_active"])
-        revoked = machine.api_tokens.filter(revoked_at=None).update(
-            revoked_at=timezone.now(), work_is_stopped=not may_go_on
+    if user.is_active:
+        user.is_active = False
+        user.save(update_fields=["is_active"])
+        revoked = user.api_tokens.filter(revoked_at=None).update(
+            revoked_at=timezone.now(), work_is_stopped=not keep_pending_work
         )
         sync_grants(project)
         record(
             CatalogEvent.SERVICE_ACCOUNT_DEACTIVATED,
             subject=project,
             by=by,
-            account=machine.username,
-            account_id=machine.pseudonym,
+            account=user.username,
+            account_id=user.pseudonym,
             tokens_revoked=revoked,
-            under_way=decided(may_go_on=may_go_on),
+            under_way=decided(may_go_on=keep_pending_work),
         )
-    if not may_go_on:
-        stop_under_way(Cause(machine), subject=project, by=by)
+    if not keep_pending_work:
+        stop_under_way(Cause(user), subject=project, by=by)
     return ServiceAccount.objects.select_related("user", "project").get(pk=account.pk)

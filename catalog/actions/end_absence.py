@@ -1,4 +1,4 @@
-"""Somebody is back before, or does not go."""
+"""End or cancel an absence."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -15,18 +15,18 @@ from catalog.reach import reevaluate_projects_of
 
 @transaction.atomic(durable=True)
 def end_absence(absence: Absence, *, by: User) -> Absence:
-    """End it now; whoever had a role for that time has it no longer.
+    """End the absence now. Its delegates lose their delegated roles.
 
     Raises:
-        NotPermitted: for somebody else, without the portal permission ``manage_people``.
-        WrongMoment: it is over.
+        NotPermitted: for another user, without the global permission ``manage_people``.
+        InvalidState: the absence has already ended.
     """
     projects = locked_projects(absence.deputies.values_list("stands_for__project", flat=True))
     absence = locked(absence)
     if absence.person_id != by.pk:
         require_portal(PortalPermission.MANAGE_PEOPLE, by)
     if absence.ended_at is not None or absence.ends_at <= timezone.now():
-        raise WrongMoment("This absence is over.")
+        raise WrongMoment("This absence has already ended.")
     absence.ended_at = timezone.now()
     absence.save(update_fields=["ended_at"])
     record(CatalogEvent.ABSENCE_ENDED, subject=absence.person, by=by, absence=absence.pk)

@@ -1,4 +1,4 @@
-"""A role is taken away."""
+"""Remove a role from a user or team."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -15,17 +15,17 @@ from catalog.permissions import Permission, require
 
 @transaction.atomic(durable=True)
 def end_membership(membership: Membership, *, by: User) -> Membership:
-    """End a membership now; its grants end with it.
+    """End a membership now and remove its grants.
 
     Raises:
-        NotPermitted: without ``manage_members`` in its project.
-        WrongMoment: it has ended already.
+        NotPermitted: without ``manage_members`` in the project.
+        InvalidState: the membership has already ended.
     """
     project = locked(membership.project)
     membership = locked(membership)
     require(Permission.MANAGE_MEMBERS, by, project)
     if membership.ended_at is not None:
-        raise WrongMoment("This membership has ended already.")
+        raise WrongMoment("This membership has already ended.")
     membership.ended_at = timezone.now()
     membership.save(update_fields=["ended_at"])
     sync_grants(project)

@@ -1,7 +1,6 @@
-"""Carry an erasure out: everything in one transaction, with its event. The receipt follows by itself.
+"""Run an erasure and record its audit event in one transaction.
 
-A worker that dies leaves all of it or nothing. Of what is committed, the receipt is made by whoever finds
-the row (``assurance.erasure_receipts``).
+If the worker dies, nothing is erased. The receipt is generated afterwards from the committed row.
 """
 
 from collections import Counter
@@ -29,7 +28,7 @@ PROVE = "audit.prove_erasure"
 
 @transaction.atomic(durable=True)
 def erase_person(erasure_id: int) -> Erasure:
-    """Erase what was confirmed. A late or repeated call does no harm; a legal hold makes it wait."""
+    """Run a confirmed erasure. Idempotent. A legal hold postpones it."""
     with connection.cursor() as cursor:
         cursor.execute("SET LOCAL statement_timeout = '30min'")
     erasure = locked_erasure(erasure_id)
@@ -51,16 +50,16 @@ def erase_person(erasure_id: int) -> Erasure:
 
 def _erase(erasure: Erasure, person: User) -> None:
     reevaluate_projects_of(person)
-    taken: list[Taken] = take_all_of(erasure.subject)
+    removed_values: list[Taken] = take_all_of(erasure.subject)
     counts: Counter[str] = Counter()
     for erase in erasers():
         erased = erase(person)
         counts.update(erased.counts)
-        taken += erased.taken
+        removed_values += erased.taken
     destroy_key(erasure.subject)
     transaction.on_commit(lambda: subject_keys.forget(erasure.subject))
-    listing = listing_of(taken)
-    erasure.counts = {what: number for what, number in sorted(counts.items()) if number}
+    listing = listing_of(removed_values)
+    erasure.counts = {category: count for category, count in sorted(counts.items()) if count}
     erasure.listing, erasure.listing_sha256 = packed(listing), sha256(listing).hexdigest()
     receipt = record(
         PrivacyEvent.ERASED,
@@ -78,11 +77,7 @@ def _erase(erasure: Erasure, person: User) -> None:
 
 
 def erase_what_came_back() -> int:
-    """Erase again whom the log says to be erased and whose key is there: a restore brought it back.
-
-    Returns:
-        How many there were.
-    """
+    """Repeat the erasures whose subject key reappeared after a backup restore, and return their number."""
     with connection.cursor() as cursor:
         cursor.execute(_CAME_BACK)
         subjects = [subject for (subject,) in cursor.fetchall()]
@@ -103,19 +98,19 @@ WHERE e.type = 'audit.erased' AND k.wrapped IS NOT NULL
 def _renew(subject: str) -> Erasure | None:
     person = User.objects.select_for_update(no_key=True).filter(pseudonym=subject).first()
     if person is None:
-        # Nobody of that name came back, only the key.
+        # Only the key was restored, not the user.
         destroy_key(subject)
         return None
-    portal = the_portal()
+    system_user = the_portal()
     open_states = [ErasureState.REQUESTED, ErasureState.CONFIRMED]
     erasure = Erasure.objects.filter(subject=subject, state__in=open_states).first()
     if erasure is None:
-        erasure = Erasure(account=person, subject=subject, requested_by=portal)
+        erasure = Erasure(account=person, subject=subject, requested_by=system_user)
         erasure.basis = ErasureBasis.OBLIGATION
     elif erasure.renewed:
         return erasure
     erasure.state, erasure.renewed = ErasureState.CONFIRMED, True
-    erasure.confirmed_by, erasure.confirmed_at = portal, timezone.now()
+    erasure.confirmed_by, erasure.confirmed_at = system_user, timezone.now()
     erasure.save()
-    record(PrivacyEvent.ERASURE_RENEWED, subject=erasure, by=portal, subject_id=subject)
+    record(PrivacyEvent.ERASURE_RENEWED, subject=erasure, by=system_user, subject_id=subject)
     return erasure

@@ -1,4 +1,4 @@
-"""Memberships past their date: they held nothing since then; this writes it down."""
+"""Record the end of expired memberships. Their grants already stopped counting at the expiry time."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -12,11 +12,11 @@ from catalog.models import Membership, Project, the_portal
 
 
 def expire_memberships() -> int:
-    """End every membership whose date has passed, project by project; return how many."""
-    ripe = Project.objects.filter(
+    """End all expired memberships, one transaction per project, and return their number."""
+    expired = Project.objects.filter(
         memberships__ended_at=None, memberships__expires_at__lte=timezone.now()
     )
-    return sum(_expire_in(project) for project in ripe.distinct().order_by("pk"))
+    return sum(_expire_in(project) for project in expired.distinct().order_by("pk"))
 
 
 @transaction.atomic(durable=True)
@@ -29,12 +29,12 @@ def _expire_in(project: Project) -> int:
 
 
 def end_expired(project: Project) -> int:
-    """End the memberships of a locked project whose date has passed, inside an action; return how many."""
-    ripe = Membership.objects.filter(
+    """End a locked project's expired memberships inside an action, and return their number."""
+    expired = Membership.objects.filter(
         project=project, ended_at=None, expires_at__lte=timezone.now()
     ).select_related("user", "team", "role")
-    listed = list(ripe)
-    for membership in listed:
+    memberships = list(expired)
+    for membership in memberships:
         membership.ended_at = membership.expires_at
         membership.save(update_fields=["ended_at"])
         record(
@@ -44,4 +44,4 @@ def end_expired(project: Project) -> int:
             private=private_name(membership),
             **describe(membership),
         )
-    return len(listed)
+    return len(memberships)

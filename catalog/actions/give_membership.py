@@ -1,4 +1,4 @@
-"""A person, a machine or a team gets a role in a project."""
+"""Assign a project role to a user, service account or team."""
 
 from collections.abc import Collection
 from datetime import datetime
@@ -40,16 +40,16 @@ def give_membership(
     expires_at: datetime | None = None,
     by: User,
 ) -> Membership:
-    """Give a role in the project; no environments means all of them, now and later.
+    """Assign a role. Without ``environments``, it applies to all current and future environments.
 
     Raises:
-        NotPermitted: without ``manage_members`` there, or for oneself.
-        InvalidInput: neither or both of ``user`` and ``team``, an account that may not have the role, an
-            environment of another project, or an end that is not in the future.
-        AlreadyExists: they have the role there already.
+        NotPermitted: without ``manage_members`` in the project, or when assigning to oneself.
+        InvalidInput: not exactly one of ``user`` and ``team`` is given, the account cannot have the
+            role, an environment belongs to another project, or the expiry is in the past.
+        AlreadyExists: the role is already assigned.
         ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
-    # Locked in this order everywhere: whoever changes the team or the role meanwhile waits for us.
+    # Standard lock order. Concurrent changes to the team or the role wait for this transaction.
     user = locked(user) if user else None
     role = locked(role)
     team = locked(team) if team else None
@@ -97,16 +97,16 @@ def _insert(
     expires_at: datetime | None,
     by: User,
 ) -> Membership:
-    # Past its date and not swept yet: it holds nothing, and must not stand in the way.
+    # An expired membership that has not been swept yet would violate the unique constraint.
     end_expired(project)
-    live = Membership.objects.filter(project=project, role=role, user=user, team=team).live()
-    who = user.username if user else f"The team {team}"
-    sentence = (
-        f"{who} has the role {role.slug} in {project.slug} already; end that membership first."
+    existing = Membership.objects.filter(project=project, role=role, user=user, team=team).live()
+    member_name = user.username if user else f"The team {team}"
+    message = (
+        f"{member_name} already has the role {role.slug} in {project.slug}. Remove that role first."
     )
-    if live.exists():
-        raise AlreadyExists(sentence, fields={"role": [sentence]})
-    with refusing_duplicates("role", sentence):
+    if existing.exists():
+        raise AlreadyExists(message, fields={"role": [message]})
+    with refusing_duplicates("role", message):
         return Membership.objects.create(
             project=project, role=role, user=user, team=team, expires_at=expires_at, created_by=by
         )
@@ -114,42 +114,43 @@ def _insert(
 
 def _check_member(project: Project, user: User | None, team: Team | None) -> None:
     if (user is None) == (team is None):
-        raise InvalidInput.of("user", "Name either a user or a team.")
+        raise InvalidInput.of("user", "Specify either a user or a team.")
     if user is None:
         return
     if not user.is_active:
         raise InvalidInput.of("user", f"The account {user.username} is deactivated.")
     if not user.is_person and not user_is_machine_of(user, project):
         raise InvalidInput.of(
-            "user", f"{user.username} is no service account of {project.slug}; it acts there only."
+            "user",
+            f"{user.username} is not a service account of {project.slug}. Service accounts can "
+            "have roles only in their own project.",
         )
 
 
 def user_is_machine_of(user: User, project: Project) -> bool:
-    """Return whether the account is one of the project's service accounts."""
+    """Return whether the user is one of the project's service accounts."""
     return project.service_accounts.filter(user=user).exists()
 
 
 def _refuse_oneself(user: User | None, team: Team | None, by: User) -> None:
-    is_me = (user is not None and user.pk == by.pk) or (
+    includes_self = (user is not None and user.pk == by.pk) or (
         team is not None and team.members.filter(pk=by.pk).exists()
     )
-    if is_me and not administers(by):
+    if includes_self and not administers(by):
         raise NotPermitted(
-            "You may not give a role to yourself or to a team you are in; somebody else who may give "
-            "roles in this project may."
+            "You cannot assign a role to yourself or to your own team. Ask another project administrator."
         )
 
 
 def _check_account(role: Role, user: User | None) -> None:
     if user is None or user.is_person:
         return
-    only_people = {permission.codename for permission in ONLY_PEOPLE} & MANAGING
-    if refused := only_people.intersection(role.permissions):
+    human_only = {permission.codename for permission in ONLY_PEOPLE} & MANAGING
+    if forbidden := human_only.intersection(role.permissions):
         raise InvalidInput.of(
             "role",
-            f"The role {role.slug} holds {', '.join(sorted(refused))}, which is for people, "
-            "not for service accounts.",
+            f"Service accounts cannot have the role {role.slug} because it includes "
+            f"{', '.join(sorted(forbidden))}.",
         )
 
 
@@ -160,22 +161,25 @@ def _check_limits(
     expires_at: datetime | None,
 ) -> None:
     if expires_at is not None and expires_at <= timezone.now():
-        raise InvalidInput.of("expires_at", "The end must be in the future.")
-    foreign = [place.name for place in environments if place.project_id != project.pk]
+        raise InvalidInput.of("expires_at", "The expiry date must be in the future.")
+    foreign = [
+        environment.name for environment in environments if environment.project_id != project.pk
+    ]
     if foreign:
         raise InvalidInput.of(
-            "environments", f"{', '.join(foreign)}: no environment of {project.slug}."
+            "environments",
+            f"These environments do not belong to {project.slug}: {', '.join(foreign)}.",
         )
-    if environments and (refused := MANAGING.intersection(role.permissions)):
+    if environments and (forbidden := MANAGING.intersection(role.permissions)):
         raise InvalidInput.of(
             "environments",
-            f"The role {role.slug} holds {', '.join(sorted(refused))}, which is about the whole project "
-            "and cannot be limited to environments.",
+            f"The role {role.slug} cannot be limited to environments because it includes "
+            f"project-wide permissions: {', '.join(sorted(forbidden))}.",
         )
 
 
 def _limits(environments: Collection[Environment], expires_at: datetime | None) -> str:
-    places = ", ".join(sorted(place.name for place in environments))
-    where = f" on {places} only" if places else ""
-    until = f" until {expires_at:%Y-%m-%d %H:%M} UTC" if expires_at else ""
-    return where + until
+    names = ", ".join(sorted(environment.name for environment in environments))
+    scope_text = f" on {names} only" if names else ""
+    expiry_text = f" until {expires_at:%Y-%m-%d %H:%M} UTC" if expires_at else ""
+    return scope_text + expiry_text

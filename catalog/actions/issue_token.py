@@ -1,4 +1,4 @@
-"""A bearer token for a machine, or for oneself."""
+"""Issue an API token."""
 
 from collections.abc import Collection, Iterable
 from datetime import datetime, timedelta
@@ -32,35 +32,35 @@ def issue_token(
     within: Collection[str] | None = None,
     by: User,
 ) -> tuple[ApiToken, str]:
-    """Return a new token's row and the token itself, which nobody will see again.
+    """Create a token and return its row and its plaintext value, which cannot be retrieved again.
 
     Args:
-        account: whose token it is: a service account, or oneself; another person's only for a superuser.
-        name: what it is for.
-        scopes: what it opens at most; see ``TokenScope``.
-        expires_at: its end, at most 366 days from now.
-        within: the scopes of the token by which the call came, if it came by one: a token can issue none
-            that opens more than itself.
-        by: who issues it.
+        account: a service account or ``by``. Only superusers can issue tokens for other users.
+        name: describes the token's purpose.
+        scopes: ``TokenScope`` values.
+        expires_at: at most 366 days from now.
+        within: the scopes of the token that authenticated this request, if any. The new
+            token cannot exceed them.
+        by: the issuer.
 
     Raises:
-        NotPermitted: ``by`` may not issue tokens for this account, or not with these scopes.
-        InvalidInput: a field does not fit, or the account is deactivated.
+        NotPermitted: ``by`` cannot issue tokens for this account or with these scopes.
+        InvalidInput: a field is invalid, or the account is deactivated.
     """
     account = locked(account)
     if by.password_is_given and within is None:
         raise NotPermitted(TEMPORARY_PASSWORD)
     _permit(account, by)
-    wanted = check_scopes(scopes)
-    _permit_scopes(account, wanted, within, by)
+    requested = check_scopes(scopes)
+    _permit_scopes(account, requested, within, by)
     _check_account_and_end(account, expires_at)
-    plain, prefix, digest = new_token()
+    plaintext, prefix, digest = new_token()
     token = ApiToken(
         user=account,
         name=name,
         prefix=prefix,
         digest=digest,
-        scopes=wanted,
+        scopes=requested,
         expires_at=expires_at,
         created_by=by,
     )
@@ -72,59 +72,60 @@ def issue_token(
         by=by,
         private={"account": name_of(account)},
         account_id=account.pseudonym,
-        scopes=wanted,
+        scopes=requested,
         expires_at=in_utc(expires_at),
         until=f"{expires_at:%Y-%m-%d}",
     )
-    return token, plain
+    return token, plaintext
 
 
 def _permit(account: User, by: User) -> None:
     if account.kind == UserKind.SYSTEM:
-        raise NotPermitted("The portal's own account has no tokens.")
+        raise NotPermitted("The Gatehouse system account cannot have tokens.")
     if account.kind == UserKind.SERVICE:
         project = account.service_account.project
         require(Permission.MANAGE_SERVICE_ACCOUNTS, by, project)
     elif account.pk != by.pk:
-        require_superuser(by, "issue a token for somebody else")
+        require_superuser(by, "issue a token for another user")
 
 
 def check_scopes(scopes: Iterable[str]) -> list[str]:
-    """Return the scopes in their usual order.
+    """Return the scopes in canonical order.
 
     Raises:
-        InvalidInput: there is none, or one that nobody knows.
+        InvalidInput: the list is empty or has an unknown scope.
     """
-    listed = [scopes] if isinstance(scopes, str) else list(scopes)
-    unknown = [str(scope) for scope in listed if scope not in TokenScope.values]
-    if unknown or not listed:
+    values = [scopes] if isinstance(scopes, str) else list(scopes)
+    unknown = [str(scope) for scope in values if scope not in TokenScope.values]
+    if unknown or not values:
         raise InvalidInput.of(
             "scopes",
-            f"{', '.join(unknown) or 'Nothing'}: no such scope. "
-            f"Choose from {', '.join(TokenScope.values)}.",
+            f"Invalid scopes: {', '.join(unknown) or 'none given'}. Choose from "
+            f"{', '.join(TokenScope.values)}.",
         )
-    return [scope for scope in TokenScope.values if scope in listed]
+    return [scope for scope in TokenScope.values if scope in values]
 
 
 def _permit_scopes(
-    account: User, wanted: list[str], within: Collection[str] | None, by: User
+    account: User, requested: list[str], caller_scopes: Collection[str] | None, by: User
 ) -> None:
-    if TokenScope.APPROVE in wanted:
+    if TokenScope.APPROVE in requested:
         _permit_signing(account, by)
-    if within is not None and (beyond := [scope for scope in wanted if scope not in within]):
+    if caller_scopes is not None and (
+        excess := [scope for scope in requested if scope not in caller_scopes]
+    ):
         raise NotPermitted(
-            f"The token of this call does not open {', '.join(beyond)} itself, so it cannot issue a "
-            "token that does."
+            f"Cannot issue a token with scopes that the current token lacks: {', '.join(excess)}."
         )
 
 
 def _permit_signing(account: User, by: User) -> None:
     if account.kind == UserKind.SERVICE:
-        raise InvalidInput.of("scopes", "Only a person signs: no 'approve' for a service account.")
+        raise InvalidInput.of("scopes", "Service accounts cannot have the 'approve' scope.")
     if account.pk != by.pk and by.kind != UserKind.SYSTEM:
         raise NotPermitted(
-            "A token that can sign in somebody's name is issued by that person, "
-            "or at the command line of the portal's machine."
+            "A token with the 'approve' scope can be issued only by its owner or with the "
+            "issue_token management command."
         )
 
 
@@ -134,5 +135,6 @@ def _check_account_and_end(account: User, expires_at: datetime) -> None:
     now = timezone.now()
     if not now < expires_at <= now + LONGEST:
         raise InvalidInput.of(
-            "expires_at", f"A token ends in the future, at most {LONGEST.days} days from now."
+            "expires_at",
+            f"The expiry must be in the future and at most {LONGEST.days} days from now.",
         )

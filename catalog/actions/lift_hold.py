@@ -1,4 +1,4 @@
-"""Lift a legal hold."""
+"""Release a legal hold."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -13,16 +13,16 @@ from catalog.permissions import PortalPermission, require_portal
 
 @transaction.atomic(durable=True)
 def lift_hold(hold_id: int, *, by: User) -> LegalHold:
-    """Let erasure and pruning go on, as far as no other hold keeps the data. Twice is no harm.
+    """Release the hold, so that erasure and pruning can resume unless another hold applies. Idempotent.
 
     Raises:
-        NotPermitted: without the portal permission ``manage_privacy``.
-        NotFound: there is no such hold.
+        NotPermitted: without the global permission ``manage_privacy``.
+        NotFound: the hold does not exist.
     """
     require_portal(PortalPermission.MANAGE_PRIVACY, by)
     hold = LegalHold.objects.select_for_update().filter(pk=hold_id).first()
     if hold is None:
-        raise NotFound(f"There is no legal hold {hold_id}.")
+        raise NotFound(f"Legal hold {hold_id} does not exist.")
     if hold.lifted_at is None:
         hold.lifted_by, hold.lifted_at = by, timezone.now()
         hold.save(update_fields=["lifted_by", "lifted_at"])

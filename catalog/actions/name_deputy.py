@@ -1,4 +1,4 @@
-"""Somebody gets a role of an absent person, for as long as they are away."""
+"""Assign a delegate for an absent user's role."""
 
 from django.utils import timezone
 
@@ -17,51 +17,55 @@ from catalog.protection.review import reviewed_action
 
 @reviewed_action("name_deputy")
 def name_deputy(absence: Absence, membership: Membership, *, person: User, by: User) -> Deputy:
-    """Name who has the role meanwhile. It begins and ends by itself.
+    """Assign a delegate. The delegated role starts and ends automatically with the absence.
 
     Args:
-        membership: of the absent person; the deputy's reaches exactly as far.
+        membership: the absent user's membership. The delegate gets the same scope.
 
     Raises:
-        NotPermitted: without ``manage_members`` in its project, or for oneself.
-        InvalidInput: not a role of the absent person, or nobody who can have it.
-        AlreadyExists: the role has a deputy, or the person has it already and no policy names the absent
-            person or their team.
-        WrongMoment: the absence is over.
+        NotPermitted: without ``manage_members`` in the project, or when assigning oneself.
+        InvalidInput: the membership is not the absent user's, or the user cannot be a delegate.
+        AlreadyExists: the role already has a delegate, or the user already has the role and no
+            policy names the absent user or their team.
+        InvalidState: the absence has ended.
         ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     project = locked(membership.project)
     absence = locked(absence)
     require(Permission.MANAGE_MEMBERS, by, project)
     if person.pk == by.pk and not administers(by):
-        raise NotPermitted("You may not name yourself; somebody else who may give roles may.")
+        raise NotPermitted(
+            "You cannot assign yourself as a delegate. Ask another project administrator."
+        )
     if absence.ended_at is not None or absence.ends_at <= timezone.now():
-        raise WrongMoment("This absence is over.")
+        raise WrongMoment("This absence has already ended.")
     if membership.user_id != absence.person_id or membership.ended_at is not None:
-        raise InvalidInput.of("membership", "This is no role of the absent person.")
+        raise InvalidInput.of("membership", "The absent user does not have this role.")
     if not person.is_active or not person.is_person or person.pk == absence.person_id:
-        raise InvalidInput.of("person", "Name another person, with an account that is active.")
-    mine = Membership.objects.filter(project=project, role=membership.role, user=person)
-    if mine.live().exists() and not is_named_in_a_policy(absence.person):
-        raise AlreadyExists(f"{person.username} has this role already, and can sign without more.")
+        raise InvalidInput.of("person", "Choose an active user other than the absent user.")
+    existing = Membership.objects.filter(project=project, role=membership.role, user=person)
+    if existing.live().exists() and not is_named_in_a_policy(absence.person):
+        raise AlreadyExists(
+            f"{person.username} already has this role and does not need a delegation to approve."
+        )
     if Deputy.objects.filter(absence=absence, stands_for=membership).exists():
-        raise AlreadyExists("This role has a deputy for this absence already.")
-    made = Deputy.objects.create(
+        raise AlreadyExists("This role already has a delegate for this absence.")
+    delegation = Deputy.objects.create(
         absence=absence, stands_for=membership, person=person, named_by=by, named_at=timezone.now()
     )
     absent = absence.person
-    review_delegate(made)
-    who = f"{person.display_name} for {absent.display_name}"
+    review_delegate(delegation)
+    description = f"{person.display_name} for {absent.display_name}"
     record(
         CatalogEvent.DEPUTY_NAMED,
         subject=project,
         by=by,
-        private={"member": Personal(who, person.pseudonym, absent.pseudonym)},
-        deputy=made.pk,
+        private={"member": Personal(description, person.pseudonym, absent.pseudonym)},
+        deputy=delegation.pk,
         account=person.pseudonym,
         role=membership.role.slug,
     )
     if not settle(project):
         # A delegate who already has the role gets no new grant, which would trigger this.
         nudge(REEVALUATE_PROJECT, project.pk)
-    return made
+    return delegation

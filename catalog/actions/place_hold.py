@@ -16,32 +16,32 @@ LONGEST_REASON = 2000
 
 @transaction.atomic(durable=True)
 def place_hold(*, kind: str, about: str, reason: str, by: User) -> LegalHold:
-    """Keep the data of a person, a project or a change request from erasure and pruning.
+    """Protect the data of a user, project or change request from erasure and pruning.
 
     Args:
         kind: ``subject``, ``project`` or ``change_request``.
-        about: the person's user name or pseudonym, the project's slug, or the request's number.
-        reason: why, such as the matter's file number; kept out of the entries.
+        about: a username or pseudonym, a project slug, or a change request number.
+        reason: for example a case number. Stored as a private field of the audit event.
 
     Raises:
-        NotPermitted: without the portal permission ``manage_privacy``.
-        InvalidInput: there is no such thing, or no reason.
+        NotPermitted: without the global permission ``manage_privacy``.
+        InvalidInput: the target does not exist, or the reason is empty.
     """
     require_portal(PortalPermission.MANAGE_PRIVACY, by)
     if kind not in HoldKind.values:
-        raise InvalidInput.of("kind", f"A hold is on one of {', '.join(HoldKind.values)}.")
-    why = check_text("reason", reason, longest=LONGEST_REASON).strip()
-    if not why:
-        raise InvalidInput.of("reason", "Say why: whoever lifts it must know.")
-    named = _named(HoldKind(kind), check_text("about", about, longest=200).strip())
-    hold = LegalHold.objects.create(kind=kind, about=named, reason=why, placed_by=by)
+        raise InvalidInput.of("kind", f"Choose one of {', '.join(HoldKind.values)}.")
+    cleaned_reason = check_text("reason", reason, longest=LONGEST_REASON).strip()
+    if not cleaned_reason:
+        raise InvalidInput.of("reason", "Enter a reason for the legal hold.")
+    target = _named(HoldKind(kind), check_text("about", about, longest=200).strip())
+    hold = LegalHold.objects.create(kind=kind, about=target, reason=cleaned_reason, placed_by=by)
     record(
         PrivacyEvent.HOLD_PLACED,
         subject=hold,
         by=by,
-        private={"reason": why},
+        private={"reason": cleaned_reason},
         kind=kind,
-        about=named,
+        about=target,
         what=hold.what,
     )
     return hold
@@ -49,21 +49,21 @@ def place_hold(*, kind: str, about: str, reason: str, by: User) -> LegalHold:
 
 def _named(kind: HoldKind, about: str) -> str:
     if kind == HoldKind.SUBJECT:
-        people = User.objects.filter(username=about) | User.objects.filter(pseudonym=about)
-        found = people.values_list("pseudonym", flat=True).first()
-        if found is None:
-            raise InvalidInput.of("about", "There is no account of that user name or pseudonym.")
-        return str(found)
+        users = User.objects.filter(username=about) | User.objects.filter(pseudonym=about)
+        pseudonym = users.values_list("pseudonym", flat=True).first()
+        if pseudonym is None:
+            raise InvalidInput.of("about", "No account has this username or pseudonym.")
+        return str(pseudonym)
     if kind == HoldKind.PROJECT:
         if not Project.objects.filter(slug=about).exists():
-            raise InvalidInput.of("about", "There is no such project.")
+            raise InvalidInput.of("about", "No project has this slug.")
         return about
     number = about.upper().removeprefix("CR-")
     if not number.isdecimal() or not _has_history(f"change-request/{int(number)}"):
-        raise InvalidInput.of("about", "There is no such change request.")
+        raise InvalidInput.of("about", "No change request has this number.")
     return str(int(number))
 
 
 def _has_history(stream: str) -> bool:
-    """Return whether there is such a thing: nothing of the portal begins without an event."""
+    """Return whether the audit stream exists, which it does for every object ever created."""
     return Stream.objects.filter(pk=stream).exists()

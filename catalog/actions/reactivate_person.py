@@ -1,4 +1,4 @@
-"""Somebody comes back."""
+"""Reactivate a user."""
 
 from audit.personal import name_of
 from audit.record import record
@@ -15,10 +15,10 @@ from catalog.reach import projects_of
 
 @reviewed_action("reactivate_person")
 def reactivate_person(person: User, *, by: User) -> User:
-    """Let the account act again, with the memberships that are still in force; tokens stay revoked.
+    """Reactivate the account and its unexpired memberships. Its tokens stay revoked.
 
     Raises:
-        NotPermitted: without the portal permission ``manage_people``.
+        NotPermitted: without the global permission ``manage_people``.
         ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     person = locked(person)

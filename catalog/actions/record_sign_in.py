@@ -1,4 +1,4 @@
-"""Who came, who went, and who tried."""
+"""Record sign-ins, sign-outs and failed sign-ins in the audit log."""
 
 from django.db import transaction
 
@@ -13,10 +13,10 @@ _LONGEST_NAME = 254
 
 @transaction.atomic(durable=True)
 def record_sign_in(person: User, *, time_zone: str = "") -> None:
-    """Write down that somebody signed in.
+    """Record a sign-in.
 
     Args:
-        time_zone: where the browser says it is; kept as the person's own if they have none yet.
+        time_zone: the browser's time zone. Saved to the profile if the user has none.
     """
     record(CatalogEvent.SIGNED_IN, subject=person, by=person)
     if not person.time_zone and zone_named(time_zone):
@@ -26,24 +26,24 @@ def record_sign_in(person: User, *, time_zone: str = "") -> None:
 
 @transaction.atomic(durable=True)
 def record_sign_out(person: User) -> None:
-    """Write down that somebody signed out."""
+    """Record a sign-out."""
     record(CatalogEvent.SIGNED_OUT, subject=person, by=person)
 
 
 @transaction.atomic(durable=True)
-def record_failed_sign_in(tried: str) -> None:
-    """Write down that somebody tried to sign in under a name, with the name as private.
+def record_failed_sign_in(login: str) -> None:
+    """Record a failed sign-in, with the entered name as a private field.
 
-    It stands in the stream of the account of that name, or else in the portal's own.
+    The event goes to the matching account's stream, or to the system user's if there is none.
     """
-    portal = the_portal()
-    account = User.objects.filter(username__iexact=tried).first()
-    account = account or User.objects.filter(email__iexact=tried).exclude(email="").first()
+    system_user = the_portal()
+    account = User.objects.filter(username__iexact=login).first()
+    account = account or User.objects.filter(email__iexact=login).exclude(email="").first()
     record(
         CatalogEvent.SIGN_IN_FAILED,
-        subject=account or portal,
-        by=portal,
+        subject=account or system_user,
+        by=system_user,
         outcome="failure",
-        private={"tried": about(account or portal, tried[:_LONGEST_NAME])},
+        private={"tried": about(account or system_user, login[:_LONGEST_NAME])},
         known=account is not None,
     )

@@ -1,4 +1,4 @@
-"""CI tells of what it built: a version of an artifact, by digest."""
+"""Register an artifact version that CI built."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -20,14 +20,14 @@ from catalog.validation import complaints_of, refuse
 Author = Mapping[str, str]
 
 _HIDDEN: Final = (
-    "The history that was read does not reach back to the last release, as in a shallow clone, so it hides "
-    "authors. Fetch all of it (GitHub Actions: fetch-depth: 0, GitLab: GIT_DEPTH: 0), and see that the last "
-    "release is named rightly."
+    "The Git history does not reach the last release, so authors may be missing. This happens "
+    "with shallow clones. Fetch the full history (GitHub Actions: fetch-depth: 0, GitLab: "
+    "GIT_DEPTH: 0) and check the commit given for the last release."
 )
 
 
 @transaction.atomic(durable=True)
-def register_artifact_version(  # noqa: PLR0913 -- what CI tells, field by field
+def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
     project: Project,
     *,
     artifact: str,
@@ -46,31 +46,31 @@ def register_artifact_version(  # noqa: PLR0913 -- what CI tells, field by field
     build_url: str = "",
     by: User,
 ) -> tuple[ArtifactVersion, bool]:
-    """Return the version and whether it is new. The same again changes nothing and records nothing.
+    """Return the version and whether it was created. Repeating a registration changes and records nothing.
 
-    The same means: the same label, digest, repository, commit and authors, as far as the call names them.
-    Where the bytes lie and which build says so may differ from one run of a pipeline to the next; what
-    was said first stays.
+    A registration is a repeat if the label, digest, and any given repository, commit and authors
+    match. The URI and build URL may differ between pipeline runs; the first values are kept.
 
     Args:
-        authors: everybody whom a commit since the last release names.
-        authors_since: that last release's commit; the authors are of all commits after it.
-        starting_commit: for the first version from an old repository; see ``catalog.starting_commit``.
-        earlier_authors: the authors of the history up to and including that commit.
-        commits: the same commits, the newest first, each with id and title, for those who sign.
-        truncated: whether the history that was read does not reach back to it.
+        authors: the authors of all commits since the last release.
+        authors_since: the last release's commit.
+        starting_commit: for the first version from an old repository; see
+            ``catalog.starting_commit``.
+        earlier_authors: the authors up to and including the starting commit.
+        commits: the ID and title of each commit since the last release, newest first.
+        truncated: whether the available history does not reach ``authors_since``.
 
     Raises:
-        NotPermitted: without ``register_artifact`` there.
-        InvalidInput: a field does not fit, or authors are hidden.
-        DigestConflict: the label stands for another digest.
-        Conflict: the artifact is of another kind, or the version was registered with another source, or
-            the repository has another starting commit.
+        NotPermitted: without ``register_artifact`` in the project.
+        InvalidInput: a field is invalid, or the history is truncated.
+        DigestConflict: the label is registered with another digest.
+        Conflict: the artifact kind, the version's source or the starting commit differs from the
+            stored one.
     """
     require(Permission.REGISTER_ARTIFACT, by, project)
-    thing = Artifact(project=project, name=artifact, kind=kind)
-    wanted = ArtifactVersion(
-        artifact=thing,
+    new_artifact = Artifact(project=project, name=artifact, kind=kind)
+    new_version = ArtifactVersion(
+        artifact=new_artifact,
         version=version,
         digest=digest,
         uri=uri,
@@ -81,122 +81,127 @@ def register_artifact_version(  # noqa: PLR0913 -- what CI tells, field by field
         build_url=build_url,
         registered_by=by,
     )
-    listed = _check(thing, wanted, authors, commits, truncated=truncated)
-    add_earlier_authors(wanted, earlier_authors)
-    if wanted.starting_commit:
+    commit_list = _check(new_artifact, new_version, authors, commits, truncated=truncated)
+    add_earlier_authors(new_version, earlier_authors)
+    if new_version.starting_commit:
         locked(project)
-        require_recorded_start(wanted)
-    wanted.artifact = kept = _locked_artifact(thing)
-    if kept.kind != thing.kind:
+        require_recorded_start(new_version)
+    new_version.artifact = stored_artifact = _locked_artifact(new_artifact)
+    if stored_artifact.kind != new_artifact.kind:
         raise Conflict(
-            f"{thing.name} is registered as {kept.kind}, and cannot also be {thing.kind}."
+            f"{new_artifact.name} is already registered with the kind {stored_artifact.kind} and "
+            f"cannot change to {new_artifact.kind}."
         )
-    found = _found(wanted)
-    if found:
-        _refuse_difference(found, wanted)
-        return found, False
-    wanted.save(force_insert=True)
-    if listed:
-        CommitList.objects.create(version=wanted, commits=listed)
-    said: dict[str, Any] = {}
-    if wanted.authors_since:
-        said["authors_since"] = wanted.authors_since
-    if wanted.starting_commit:
-        said["starting_commit"] = wanted.starting_commit
-    if listed:
-        said["number_of_commits"] = len(listed)
+    existing = _found(new_version)
+    if existing:
+        _refuse_difference(existing, new_version)
+        return existing, False
+    new_version.save(force_insert=True)
+    if commit_list:
+        CommitList.objects.create(version=new_version, commits=commit_list)
+    optional_facts: dict[str, Any] = {}
+    if new_version.authors_since:
+        optional_facts["authors_since"] = new_version.authors_since
+    if new_version.starting_commit:
+        optional_facts["starting_commit"] = new_version.starting_commit
+    if commit_list:
+        optional_facts["number_of_commits"] = len(commit_list)
     record(
         CatalogEvent.ARTIFACT_VERSION_REGISTERED,
-        subject=wanted,
+        subject=new_version,
         by=by,
-        private={"authors": in_words(wanted.authors)} if wanted.authors else {},
-        kind=kept.kind,
-        digest=wanted.digest,
-        uri=wanted.uri,
-        repository=wanted.repository,
-        commit=wanted.commit,
-        build_url=wanted.build_url,
-        number_of_authors=len(wanted.authors),
-        **said,
+        private={"authors": in_words(new_version.authors)} if new_version.authors else {},
+        kind=stored_artifact.kind,
+        digest=new_version.digest,
+        uri=new_version.uri,
+        repository=new_version.repository,
+        commit=new_version.commit,
+        build_url=new_version.build_url,
+        number_of_authors=len(new_version.authors),
+        **optional_facts,
     )
-    return wanted, True
+    return new_version, True
 
 
-# By hand: pipelines register all day, and to compose or to plan these two takes longer than to run them.
+# Raw SQL: registration is frequent, and building and planning these queries costs more than running
+# them.
 _LOCK = (
     "SELECT id, kind FROM catalog_artifact WHERE project_id = %s AND name = %s FOR NO KEY UPDATE"
 )
 _IS_THERE = "SELECT 1 FROM catalog_artifactversion WHERE artifact_id = %s AND version = %s"
 
 
-def _locked_artifact(thing: Artifact) -> Artifact:
-    """Return the artifact's row, new or not; of two identical calls the second finds what the first wrote."""
-    rows = prepared(_LOCK, [thing.project_id, thing.name])
+def _locked_artifact(new_artifact: Artifact) -> Artifact:
+    """Get or create the artifact and lock it, which serializes concurrent registrations."""
+    rows = prepared(_LOCK, [new_artifact.project_id, new_artifact.name])
     if rows:
         [(pk, kind)] = rows
-        return Artifact(pk=pk, project=thing.project, name=thing.name, kind=kind)
-    made, _ = Artifact.objects.get_or_create(
-        project=thing.project, name=thing.name, defaults={"kind": thing.kind}
+        return Artifact(pk=pk, project=new_artifact.project, name=new_artifact.name, kind=kind)
+    artifact_row, _ = Artifact.objects.get_or_create(
+        project=new_artifact.project, name=new_artifact.name, defaults={"kind": new_artifact.kind}
     )
-    kept = locked(made)
-    kept.project = thing.project
-    return kept
+    stored_artifact = locked(artifact_row)
+    stored_artifact.project = new_artifact.project
+    return stored_artifact
 
 
-def _found(wanted: ArtifactVersion) -> ArtifactVersion | None:
-    """Return the version of that label, if there is one; asked when the artifact is locked."""
-    if not prepared(_IS_THERE, [wanted.artifact_id, wanted.version]):
+def _found(new_version: ArtifactVersion) -> ArtifactVersion | None:
+    """Return the version with the same label, if any. The artifact must be locked."""
+    if not prepared(_IS_THERE, [new_version.artifact_id, new_version.version]):
         return None
     return ArtifactVersion.objects.select_related("artifact").get(
-        artifact=wanted.artifact, version=wanted.version
+        artifact=new_version.artifact, version=new_version.version
     )
 
 
 def _check(
-    thing: Artifact,
-    wanted: ArtifactVersion,
+    new_artifact: Artifact,
+    new_version: ArtifactVersion,
     authors: Sequence[Author],
     commits: Sequence[Mapping[str, str]],
     *,
     truncated: bool,
 ) -> list[dict[str, str]]:
-    """Refuse what does not fit, and return the commits."""
-    about = complaints_of(thing, "name", "kind")
-    if "name" in about:
-        about["artifact"] = about.pop("name")  # as the caller calls it
-    about |= complaints_of(wanted, "version", "digest", "uri", "repository", "commit", "build_url")
-    about |= complaints_of(wanted, "authors_since", "starting_commit")
-    wanted.authors, about_authors = check_authors(authors)
+    """Validate the input and return the cleaned commits."""
+    errors = complaints_of(new_artifact, "name", "kind")
+    if "name" in errors:
+        errors["artifact"] = errors.pop("name")  # the field's name in the API
+    errors |= complaints_of(
+        new_version, "version", "digest", "uri", "repository", "commit", "build_url"
+    )
+    errors |= complaints_of(new_version, "authors_since", "starting_commit")
+    new_version.authors, author_errors = check_authors(authors)
     if truncated:
-        about_authors["truncated"] = [_HIDDEN]
-    listed, about_commits = check_commits(commits)
-    refuse(about | about_authors | about_commits)
-    return listed
+        author_errors["truncated"] = [_HIDDEN]
+    commit_list, commit_errors = check_commits(commits)
+    refuse(errors | author_errors | commit_errors)
+    return commit_list
 
 
-def _refuse_difference(found: ArtifactVersion, wanted: ArtifactVersion) -> None:
-    if found.digest != wanted.digest:
-        sentence = (
-            f"{found.artifact.name} {found.version} is {found.digest} and cannot also be "
-            f"{wanted.digest}: a label never moves. Register the new bytes under another version."
+def _refuse_difference(existing: ArtifactVersion, new_version: ArtifactVersion) -> None:
+    if existing.digest != new_version.digest:
+        message = (
+            f"{existing.artifact.name} {existing.version} is already registered with the digest "
+            f"{existing.digest} and cannot change to {new_version.digest}. Register the new "
+            "content under another version."
         )
         raise DigestConflict(
-            sentence,
-            fields={"digest": [sentence]},
-            extra={"registered_digest": found.digest, "given_digest": wanted.digest},
+            message,
+            fields={"digest": [message]},
+            extra={"registered_digest": existing.digest, "given_digest": new_version.digest},
         )
     for name in ("repository", "commit"):
-        said = getattr(wanted, name)
-        if said and said != getattr(found, name):
-            sentence = (
-                f"{found} was registered with another value of {name!r}, and a version never changes. "
-                "Register it under another version."
+        value = getattr(new_version, name)
+        if value and value != getattr(existing, name):
+            message = (
+                f"{existing} is already registered with a different {name}, and versions are "
+                "immutable. Use another version."
             )
-            raise Conflict(sentence, fields={name: [sentence]})
-    known = [cleaned(author) for author in found.authors]
-    if any(author not in known for author in wanted.authors):
-        sentence = (
-            f"{found} was registered without some of these authors, and a version never changes by itself. "
-            "Add them on its page or with a POST to its authors/, or register it under another version."
+            raise Conflict(message, fields={name: [message]})
+    existing_authors = [cleaned(author) for author in existing.authors]
+    if any(author not in existing_authors for author in new_version.authors):
+        message = (
+            f"{existing} is already registered without some of these authors. Add them on the "
+            "version's page or with a POST to its authors/ endpoint, or use another version."
         )
-        raise Conflict(sentence, fields={"authors": [sentence]})
+        raise Conflict(message, fields={"authors": [message]})

@@ -1,4 +1,4 @@
-"""A name that was noted for the wrong person."""
+"""Unlink an author identity from an account."""
 
 from audit.personal import about, name_of
 from audit.record import record
@@ -15,22 +15,25 @@ from catalog.reach import reevaluate_authorship
 
 @reviewed_action("remove_identity")
 def remove_identity(identity: Identity, *, by: User) -> None:
-    """Remove an identity. Nobody removes their own: it may be what keeps them from signing.
+    """Unlink an identity. Users cannot unlink their own, which could let them approve their own commits.
 
     Raises:
-        NotPermitted: without the portal permission ``manage_people``, or for the own account.
-        Conflict: it is the account's present e-mail address.
+        NotPermitted: without the global permission ``manage_people``, or for the user's own
+            account.
+        Conflict: the identity is the account's current email address.
         ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     person = locked(identity.user)
     identity = locked(identity)
     require_portal(PortalPermission.MANAGE_PEOPLE, by)
-    if person.kind != UserKind.SERVICE:  # a bot has commits too
+    if person.kind != UserKind.SERVICE:  # service accounts can author commits too
         require_authority_over(person, by)
-    refuse_oneself(person, by, "decide under which names your own work is known")
-    is_address = identity.kind == IdentityKind.EMAIL
-    if is_address and identity.value.casefold() == person.email.casefold():
-        raise Conflict("This is the account's e-mail address; change that first.")
+    refuse_oneself(person, by, "change your own linked identities")
+    is_email = identity.kind == IdentityKind.EMAIL
+    if is_email and identity.value.casefold() == person.email.casefold():
+        raise Conflict(
+            "Cannot unlink the account's current email address. Change the email address first."
+        )
     kind, value = identity.kind, identity.value
     review_identity_removal(person, value)
     identity.delete()

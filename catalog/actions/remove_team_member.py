@@ -1,4 +1,4 @@
-"""Somebody leaves a team, and loses the roles they had through it."""
+"""Remove a user from a team."""
 
 from django.db import transaction
 
@@ -15,17 +15,17 @@ from catalog.reach import projects_of_team
 
 @transaction.atomic(durable=True)
 def remove_team_member(team: Team, person: User, *, by: User) -> Team:
-    """Take a person out of a team.
+    """Remove a user from a team, which removes the roles they had through it.
 
     Raises:
-        NotPermitted: without the portal permission ``manage_people``.
-        NotFound: they are no member.
+        NotPermitted: without the global permission ``manage_people``.
+        NotFound: the user is not a member.
     """
     person = locked(person)
     team = locked(team)
     require_portal(PortalPermission.MANAGE_PEOPLE, by)
     if not team.members.filter(pk=person.pk).exists():
-        raise NotFound(f"{person.display_name} is not in the team {team.slug}.")
+        raise NotFound(f"{person.display_name} is not a member of the team {team.slug}.")
     team.members.remove(person)
     sync_grants(*locked_projects(projects_of_team(team)))
     record(

@@ -1,4 +1,4 @@
-"""Ask for the erasure of a person's data."""
+"""Request the erasure of a user's personal data."""
 
 from django.db import transaction
 
@@ -17,28 +17,31 @@ from catalog.permissions import PortalPermission, require_portal
 
 @transaction.atomic(durable=True)
 def request_erasure(person: User, *, basis: str, by: User) -> Erasure:
-    """Ask; somebody else with the same permission confirms, and a worker carries it out.
+    """Create an erasure request. A second user with the same permission must confirm it.
 
     Raises:
-        NotPermitted: without the portal permission ``manage_privacy``, or for a superuser's account.
-        InvalidInput: the basis is none of Article 17, or the account is ``by``'s own.
-        WrongMoment: it was erased before.
-        AlreadyExists: it is asked for already.
-        Held: a legal hold keeps the data.
+        NotPermitted: without the global permission ``manage_privacy``, or for a superuser's
+            account.
+        InvalidInput: the basis is not one of GDPR Article 17, or the account is the requester's
+            own.
+        InvalidState: the data was already erased.
+        AlreadyExists: an erasure is already requested.
+        UnderLegalHold: the data is under a legal hold.
     """
     person = locked(person)
     require_portal(PortalPermission.MANAGE_PRIVACY, by)
     require_authority_over(person, by)
     if person.pk == by.pk:
         raise InvalidInput.of(
-            "person", "Nobody erases their own account; somebody else asks for it."
+            "person",
+            "You cannot request the erasure of your own account. Ask another administrator.",
         )
     if basis not in ErasureBasis.values:
-        raise InvalidInput.of("basis", f"The basis is one of {', '.join(ErasureBasis.values)}.")
+        raise InvalidInput.of("basis", f"Choose one of {', '.join(ErasureBasis.values)}.")
     refuse_under_legal_hold(person)
     open_states = [ErasureState.REQUESTED, ErasureState.CONFIRMED]
     if Erasure.objects.filter(subject=person.pseudonym, state__in=open_states).exists():
-        raise AlreadyExists("The erasure of this person's data is asked for already.")
+        raise AlreadyExists("An erasure has already been requested for this user.")
     erasure = Erasure.objects.create(
         account=person, subject=person.pseudonym, basis=basis, requested_by=by
     )
@@ -55,11 +58,7 @@ def request_erasure(person: User, *, basis: str, by: User) -> Erasure:
 
 
 def refuse_under_legal_hold(person: User) -> None:
-    """Refuse while a legal hold keeps the person's data; no hold is placed until the transaction ends.
-
-    Raises:
-        Held: says which hold, and what would clear it.
-    """
+    """Raise ``UnderLegalHold`` if a hold covers the user's data. Blocks new holds until the commit."""
     keep_holds_as_they_are()
     if holds := holds_on(person.pseudonym):
         raise Held(sentence_of(holds))

@@ -1,4 +1,4 @@
-"""A token that shall open nothing more."""
+"""Revoke an API token."""
 
 from django.db import transaction
 
@@ -10,22 +10,21 @@ from catalog.revoking import end_token
 
 
 @transaction.atomic(durable=True)
-def revoke_token(token: ApiToken, *, may_go_on: bool = False, by: User) -> ApiToken:
-    """Revoke a token at once, and stop what it set in motion and has not begun; twice is no harm.
+def revoke_token(token: ApiToken, *, keep_pending_work: bool = False, by: User) -> ApiToken:
+    """Revoke a token immediately and stop its pending work. Idempotent.
 
     Args:
-        may_go_on: leave what it set in motion alone, such as when a pipeline gets its next token.
+        keep_pending_work: do not stop the work, for example when rotating a pipeline's token.
 
     Raises:
-        NotPermitted: it is neither one's own, nor of a service account one manages, nor is ``by`` a
-            superuser.
+        NotPermitted: ``by`` is not the owner, a manager of the service account, or a superuser.
     """
     token = locked(token)
     if token.user.kind == UserKind.SERVICE:
-        if token.user_id != by.pk:  # a leaked token may be revoked with itself
+        if token.user_id != by.pk:  # a leaked token can revoke itself
             project = token.user.service_account.project
             require(Permission.MANAGE_SERVICE_ACCOUNTS, by, project)
     elif token.user_id != by.pk:
-        require_superuser(by, "revoke somebody else's token")
-    end_token(token, may_go_on=may_go_on, by=by)
+        require_superuser(by, "revoke another user's token")
+    end_token(token, may_go_on=keep_pending_work, by=by)
     return token

@@ -1,4 +1,4 @@
-"""A new password."""
+"""Set a user's password."""
 
 from django.db import transaction
 
@@ -13,20 +13,20 @@ from catalog.passwords import check_password
 
 @transaction.atomic(durable=True)
 def set_password(person: User, *, password: str, by: User) -> User:
-    """Set a person's password. Everybody sets their own; a superuser sets anybody's.
+    """Set a password. Users can set their own, and superusers can set anyone's.
 
-    Whoever got theirs from somebody else is asked for another one when they sign in.
+    A password set by another user is temporary and must be changed at the next sign-in.
 
     Raises:
-        NotPermitted: it is somebody else's, and ``by`` is no superuser.
+        NotPermitted: the account is another user's and ``by`` is not a superuser.
         InvalidInput: the password is too weak.
     """
     row = locked(person)
     if row.pk != by.pk:
-        require_superuser(by, "set somebody else's password")
+        require_superuser(by, "set another user's password")
     require_authority_over(row, by)
     check_password(password, row)
-    # The caller's own object too: allauth goes on with it to keep the session alive.
+    # Also update the passed instance: allauth uses it to keep the session valid.
     person.set_password(password)
     row.password = person.password
     person.password_is_given = row.password_is_given = row.pk != by.pk

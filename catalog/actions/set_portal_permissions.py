@@ -1,4 +1,4 @@
-"""What a person may do on the whole portal."""
+"""Set a user's global permissions."""
 
 from collections.abc import Iterable
 
@@ -17,45 +17,47 @@ from catalog.permissions import PortalPermission
 
 @transaction.atomic(durable=True)
 def set_portal_permissions(person: User, *, permissions: Iterable[str], by: User) -> User:
-    """Let the person hold exactly these portal permissions (with or without the prefix ``catalog.``).
+    """Replace the user's global permissions. The ``catalog.`` prefix is optional.
 
     Raises:
-        NotPermitted: ``by`` is no superuser.
-        InvalidInput: there is no such portal permission.
+        NotPermitted: ``by`` is not a superuser.
+        InvalidInput: a permission is unknown.
     """
     person = locked(person)
-    require_superuser(by, "give portal permissions")
+    require_superuser(by, "change global permissions")
     require_authority_over(person, by)
-    wanted = _codenames(permissions)
-    portal = PermissionRow.objects.filter(
+    requested = _codenames(permissions)
+    global_permissions = PermissionRow.objects.filter(
         content_type__app_label="catalog", codename__in=_codenames(PortalPermission)
     )
-    rows = {row.codename: row for row in portal}
-    before = set(person.user_permissions.filter(pk__in=portal).values_list("codename", flat=True))
-    if wanted == before:
+    rows = {row.codename: row for row in global_permissions}
+    before = set(
+        person.user_permissions.filter(pk__in=global_permissions).values_list("codename", flat=True)
+    )
+    if requested == before:
         return person
-    person.user_permissions.remove(*(rows[name] for name in before - wanted))
-    person.user_permissions.add(*(rows[name] for name in wanted - before))
+    person.user_permissions.remove(*(rows[name] for name in before - requested))
+    person.user_permissions.add(*(rows[name] for name in requested - before))
     record(
         CatalogEvent.PORTAL_PERMISSIONS_CHANGED,
         subject=person,
         by=by,
         private={"person": name_of(person)},
-        what=", ".join(sorted(wanted)) or "none",
+        what=", ".join(sorted(requested)) or "none",
         before=sorted(before),
-        after=sorted(wanted),
+        after=sorted(requested),
     )
-    # Django keeps what a user object may do once it was asked.
+    # Return a fresh instance, because Django caches permissions on the user object.
     return User.objects.get(pk=person.pk)
 
 
 def _codenames(permissions: Iterable[str]) -> set[str]:
-    known = {permission.value.partition(".")[2] for permission in PortalPermission}
-    wanted = {str(permission).removeprefix("catalog.") for permission in permissions}
-    if unknown := wanted - known:
+    valid = {permission.value.partition(".")[2] for permission in PortalPermission}
+    requested = {str(permission).removeprefix("catalog.") for permission in permissions}
+    if unknown := requested - valid:
         raise InvalidInput.of(
             "permissions",
-            f"{', '.join(sorted(unknown))}: no such portal permission. "
-            f"There are {', '.join(sorted(known))}.",
+            f"Unknown global permissions: {', '.join(sorted(unknown))}. Choose from "
+            f"{', '.join(sorted(valid))}.",
         )
-    return wanted
+    return requested

@@ -1,4 +1,4 @@
-"""Say how long a class of data is kept."""
+"""Set the retention period of a data class."""
 
 from django.db import transaction
 
@@ -17,22 +17,27 @@ LONGEST = 36_500
 
 @transaction.atomic(durable=True)
 def set_retention(name: str, *, days: int | None, by: User) -> RetentionClass:
-    """Keep a class for so many days from now on; None is without end. The same again records nothing.
+    """Set the retention period in days; None retains the data indefinitely.
+
+    Records an audit event only if the period changed.
 
     Raises:
-        NotPermitted: without the portal permission ``manage_privacy``.
-        NotFound: there is no such class.
-        InvalidInput: the period is too short to be meant, or too long to be counted.
+        NotPermitted: without the global permission ``manage_privacy``.
+        NotFound: the data class does not exist.
+        InvalidInput: the period is out of range.
     """
     require_portal(PortalPermission.MANAGE_PRIVACY, by)
-    kept = next((each for each in retention_classes() if each.name == name), None)
-    if kept is None:
-        raise NotFound(f"There is no class of data {name!r:.60}.")
+    current = next(
+        (data_class for data_class in retention_classes() if data_class.name == name), None
+    )
+    if current is None:
+        raise NotFound(f"Data class {name!r:.60} does not exist.")
     if days is not None and not SHORTEST <= days <= LONGEST:
         raise InvalidInput.of(
-            "days", f"Give {SHORTEST} to {LONGEST} days, or nothing to keep them without end."
+            "days",
+            f"Enter {SHORTEST} to {LONGEST} days, or leave it empty to retain the data indefinitely.",
         )
-    if days != kept.days:
+    if days != current.days:
         RetentionPeriod.objects.update_or_create(
             name=name, defaults={"days": days, "changed_by": by}
         )
@@ -41,9 +46,9 @@ def set_retention(name: str, *, days: int | None, by: User) -> RetentionClass:
             subject=TheLog(),
             by=by,
             name=name,
-            title=kept.title.lower(),
-            before=in_words(kept.days),
+            title=current.title.lower(),
+            before=in_words(current.days),
             after=in_words(days),
             days=days,
         )
-    return next(each for each in retention_classes() if each.name == name)
+    return next(data_class for data_class in retention_classes() if data_class.name == name)

@@ -1,4 +1,4 @@
-"""Let deputies have their role while somebody is away, and no longer."""
+"""Start and end delegated roles as absences start and end."""
 
 from itertools import chain
 
@@ -10,13 +10,16 @@ from catalog.models import Project
 
 
 def settle_deputies() -> int:
-    """Begin and end what is due, project by project; return how many."""
+    """Start and end all due delegations, one transaction per project, and return their number."""
     due = chain(
-        *(each.values_list("stands_for__project", flat=True) for each in (to_begin(), to_end()))
+        *(
+            delegations.values_list("stands_for__project", flat=True)
+            for delegations in (to_begin(), to_end())
+        )
     )
     return sum(_settle_in(project) for project in sorted(set(due)))
 
 
 @transaction.atomic(durable=True)
-def _settle_in(project: int) -> int:
-    return settle(locked(Project(pk=project)))
+def _settle_in(project_id: int) -> int:
+    return settle(locked(Project(pk=project_id)))

@@ -1,4 +1,4 @@
-"""What a call added that was still being answered when its token was revoked."""
+"""Stop work created by requests that were in flight when their token was revoked."""
 
 from datetime import timedelta
 
@@ -10,17 +10,17 @@ from catalog.models import ApiToken, the_portal
 from catalog.under_way import Cause, stop_under_way
 
 LATEST = timedelta(minutes=15)
-"""After the revocation: no call is answered for longer."""
+"""No request runs longer than this after a revocation."""
 
 
 @transaction.atomic(durable=True)
 def stop_latecomers(token: ApiToken) -> None:
-    """Stop it as the rest was; quiet when there is nothing."""
+    """Stop the revoked token's remaining pending work. Records nothing if there is none."""
     token = locked(token)
     stop_under_way(Cause(token.user, token), subject=token, by=the_portal())
 
 
 def lately_revoked() -> list[ApiToken]:
-    """Return the tokens that were revoked a short while ago, with what they had set in motion."""
+    """Return the recently revoked tokens whose pending work must be stopped."""
     rows = ApiToken.objects.filter(work_is_stopped=True, revoked_at__gt=timezone.now() - LATEST)
     return list(rows.order_by("pk"))

@@ -1,4 +1,4 @@
-"""Give the receipt of an erasure to somebody; that they took it is an event."""
+"""Download an erasure receipt and record the download in the audit log."""
 
 from django.db import transaction
 
@@ -16,18 +16,19 @@ def take_receipt(erasure_id: int, *, by: User) -> Erasure:
     """Return the erasure with its receipt.
 
     Raises:
-        NotPermitted: without ``manage_privacy`` and ``view_whole_audit``.
-        NotFound: there is no such erasure.
-        WrongMoment: there is no receipt yet.
+        NotPermitted: the user has neither ``manage_privacy`` nor ``view_whole_audit``.
+        NotFound: the erasure does not exist.
+        InvalidState: the receipt has not been issued yet.
     """
     require_sight(by)
     erasure = Erasure.objects.filter(pk=erasure_id).first()
     if erasure is None:
-        raise NotFound(f"There is no erasure {erasure_id}.")
+        raise NotFound(f"Erasure {erasure_id} does not exist.")
     if erasure.state != ErasureState.PROVEN:
         raise WrongMoment(
-            f"The {erasure} is: {erasure.get_state_display().lower()}. Its receipt is issued when it was "
-            "carried out and its event is signed."
+            f"No receipt exists for {erasure} yet (status: "
+            f"{erasure.get_state_display().lower()}). It is issued after the erasure has run and "
+            "its audit event is signed."
         )
     record(
         PrivacyEvent.RECEIPT_DOWNLOADED,

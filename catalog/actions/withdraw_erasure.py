@@ -1,4 +1,4 @@
-"""Withdraw an erasure that was not carried out yet."""
+"""Withdraw an erasure request."""
 
 from django.db import transaction
 
@@ -14,11 +14,11 @@ from catalog.permissions import PortalPermission, require_portal
 
 @transaction.atomic(durable=True)
 def withdraw_erasure(erasure_id: int, *, by: User) -> Erasure:
-    """Leave everything as it is.
+    """Withdraw an erasure that has not run yet.
 
     Raises:
-        NotPermitted: without the portal permission ``manage_privacy``.
-        WrongMoment: it was carried out, or withdrawn before.
+        NotPermitted: without the global permission ``manage_privacy``.
+        InvalidState: the erasure has already run or been withdrawn.
     """
     require_portal(PortalPermission.MANAGE_PRIVACY, by)
     erasure = locked_erasure(erasure_id)

@@ -1,4 +1,4 @@
-"""Who is away when, and who has their role meanwhile."""
+"""REST API for absences and delegates."""
 
 from typing import Any
 
@@ -19,27 +19,31 @@ from catalog.models import TokenScope as Scope
 
 
 class DeputySerializer(serializers.Serializer[Any]):
-    """Who has one role meanwhile."""
+    """A delegate for one of an absent user's roles."""
 
     person = serializers.CharField(source="person.username")
-    membership = serializers.IntegerField(source="stands_for_id", help_text="Of who is away.")
+    membership = serializers.IntegerField(
+        source="stands_for_id", help_text="ID of the absent user's membership."
+    )
     project = serializers.CharField(source="stands_for.project.slug")
     role = serializers.CharField(source="stands_for.role.slug")
 
 
 class AbsenceSerializer(serializers.Serializer[Any]):
-    """A person is away from a moment to a moment."""
+    """A period in which a user is away."""
 
     id = serializers.IntegerField()
     person = serializers.CharField(source="person.username")
     starts_at = serializers.DateTimeField()
     ends_at = serializers.DateTimeField()
-    ended_at = serializers.DateTimeField(allow_null=True, help_text="Set when it ended before.")
+    ended_at = serializers.DateTimeField(
+        allow_null=True, help_text="Set if the absence was ended early."
+    )
     deputies = DeputySerializer(many=True, source="deputies.all")
 
 
 class NewAbsenceSerializer(StrictSerializer):
-    """From when until when; of oneself unless a ``person`` is named."""
+    """A new absence. `person` defaults to the authenticated user."""
 
     starts_at = Moment()
     ends_at = Moment()
@@ -47,7 +51,7 @@ class NewAbsenceSerializer(StrictSerializer):
 
 
 class NewDeputySerializer(StrictSerializer):
-    """Who has which of the absent person's roles."""
+    """The delegate and the absent user's membership to delegate."""
 
     membership = serializers.IntegerField(min_value=1, max_value=LARGEST_ID)
     person = Text(max_length=150)
@@ -60,12 +64,12 @@ class AbsencesView(Endpoint):
 
     @call("absences", "List absences", name="absences_list", answer=AbsenceSerializer(many=True))
     def get(self, request: Request) -> Response:
-        """Those that go on or are to come, of people in the projects that you see."""
+        """Returns current and upcoming absences of the users in your projects."""
         return self.listed(_visible(self).ahead(), AbsenceSerializer)
 
     @call(
         "absences",
-        "Announce an absence",
+        "Create an absence",
         name="absences_announce",
         body=NewAbsenceSerializer,
         answer=AbsenceSerializer,
@@ -73,12 +77,12 @@ class AbsencesView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
-        """Your own; for somebody else it needs the portal permission ``manage_people``."""
+        """Creating an absence for another user requires the global permission ``manage_people``."""
         fields = self.body(NewAbsenceSerializer)
         name = fields.pop("person", None)
         person = _person(name) if name else self.caller
-        made = announce_absence(person, **fields, by=self.caller)
-        return Response(AbsenceSerializer(made).data, status=201)
+        absence = announce_absence(person, **fields, by=self.caller)
+        return Response(AbsenceSerializer(absence).data, status=201)
 
 
 class EndAbsenceView(Endpoint):
@@ -86,17 +90,17 @@ class EndAbsenceView(Endpoint):
 
     @call(
         "absences",
-        "End an absence before its time",
+        "End an absence early",
         name="absences_end",
         answer=AbsenceSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Deputies have their role no longer, at once."""
-        found = one(_visible(self).filter(pk=pk), f"no absence {pk}")
+        """Delegates lose their delegated roles immediately."""
+        absence = one(_visible(self).filter(pk=pk), f"no absence {pk}")
         # The action needs every delegate, including those in projects that the caller cannot see.
-        found.ended_at = end_absence(Absence.objects.get(pk=pk), by=self.caller).ended_at
-        return Response(AbsenceSerializer(found).data)
+        absence.ended_at = end_absence(Absence.objects.get(pk=pk), by=self.caller).ended_at
+        return Response(AbsenceSerializer(absence).data)
 
 
 class DeputiesView(Endpoint):
@@ -104,7 +108,7 @@ class DeputiesView(Endpoint):
 
     @call(
         "absences",
-        "Name a deputy",
+        "Assign a delegate",
         name="absences_name_deputy",
         body=NewDeputySerializer,
         answer=AbsenceSerializer,
@@ -112,29 +116,34 @@ class DeputiesView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Needs ``manage_members`` in the project of the role. It begins and ends by itself."""
-        found = one(_visible(self).filter(pk=pk), f"no absence {pk}")
+        """Requires ``manage_members`` in the role's project.
+
+        The delegation starts and ends with the absence.
+        """
+        absence = one(_visible(self).filter(pk=pk), f"no absence {pk}")
         fields = self.body(NewDeputySerializer)
-        mine = Membership.objects.filter(
+        memberships = Membership.objects.filter(
             project__in=Project.objects.visible_to(self.caller), pk=fields["membership"]
         )
-        membership = mine.select_related("project", "role").first()
+        membership = memberships.select_related("project", "role").first()
         if membership is None:
-            raise InvalidInput.of("membership", "There is no such membership that you may see.")
-        name_deputy(found, membership, person=_person(fields["person"]), by=self.caller)
+            raise InvalidInput.of(
+                "membership", "There is no such membership that you have access to."
+            )
+        name_deputy(absence, membership, person=_person(fields["person"]), by=self.caller)
         return Response(AbsenceSerializer(_visible(self).get(pk=pk)).data, status=201)
 
 
 def _visible(view: Endpoint) -> Any:
     absences = Absence.objects.visible_to(view.caller).select_related("person")
-    deputies = Deputy.objects.filter(
+    delegates = Deputy.objects.filter(
         stands_for__project__in=Project.objects.visible_to(view.caller)
     ).select_related("person", "stands_for__project", "stands_for__role")
-    return absences.prefetch_related(Prefetch("deputies", deputies))
+    return absences.prefetch_related(Prefetch("deputies", delegates))
 
 
 def _person(name: str) -> User:
-    found = User.objects.filter(username=name, is_active=True).first()
-    if found is None:
-        raise InvalidInput.of("person", f"There is no account {name!r:.80}.")
-    return found
+    user = User.objects.filter(username=name, is_active=True).first()
+    if user is None:
+        raise InvalidInput.of("person", f"No active account is named {name!r:.80}.")
+    return user

@@ -1,4 +1,4 @@
-"""Artifact versions: what CI built, by digest."""
+"""REST API for artifact versions."""
 
 from functools import cache
 from typing import Any, Final
@@ -28,7 +28,7 @@ _IN_SOURCE = (
 
 
 class AuthorSerializer(StrictSerializer):
-    """Who wrote it: at least one of these."""
+    """A commit author. At least one field is required."""
 
     name = Text(max_length=254, required=False, allow_blank=True, allow_null=True)
     email = Text(max_length=254, required=False, allow_blank=True, allow_null=True)
@@ -39,11 +39,13 @@ class CommitSerializer(StrictSerializer):
     """A commit."""
 
     id = Text(max_length=64)
-    title = Text(max_length=300, allow_blank=True, help_text="The first line of its message.")
+    title = Text(
+        max_length=300, allow_blank=True, help_text="The first line of the commit message."
+    )
 
 
 class SourceSerializer(StrictSerializer):
-    """Where it came from. No authors means unknown, which production blocks by default."""
+    """The version's source. Without authors, they count as unknown, which blocks production by default."""
 
     repository = Text(max_length=500, required=False, allow_blank=True)
     commit = Text(max_length=64, required=False, allow_blank=True)
@@ -54,7 +56,7 @@ class SourceSerializer(StrictSerializer):
         max_length=64,
         required=False,
         allow_blank=True,
-        help_text="The commit after which the authors were counted; 40 zeros are the beginning.",
+        help_text="The authors cover all commits after this one. Use 40 zeros for the whole history.",
     )
     starting_commit = Text(
         max_length=64,
@@ -74,28 +76,28 @@ class SourceSerializer(StrictSerializer):
         child=CommitSerializer(),
         required=False,
         max_length=MOST_COMMITS,
-        help_text="The same commits, the newest first: people read them before they sign.",
+        help_text="The commits after `authors_since`, newest first. Shown to approvers.",
     )
     truncated = serializers.BooleanField(
         required=False,
-        help_text="Whether the history that was read does not reach back to it; refused when true.",
+        help_text="Whether the available history does not reach `authors_since`. True is rejected.",
     )
     build_url = Text(max_length=500, required=False, allow_blank=True)
 
 
 class NewArtifactVersionSerializer(StrictSerializer):
-    """A version to register. The digest is its identity, the version a label that never moves."""
+    """A version to register. The digest identifies it, and the version label cannot be reassigned."""
 
     artifact = Text(max_length=200)
     kind = Choice(ArtifactKind.choices)
     version = Text(max_length=128)
     digest = Text(max_length=71)
     uri = Text(max_length=500, required=False, allow_blank=True)
-    source = SourceSerializer(required=False)  # type: ignore[assignment]  # a field's name that the base class uses otherwise
+    source = SourceSerializer(required=False)  # type: ignore[assignment]  # shadows Field.source
 
 
 class SourceAsReadSerializer(serializers.Serializer[Any]):
-    """Where it came from."""
+    """The version's source repository, commit and authors."""
 
     repository = serializers.CharField()
     commit = serializers.CharField()
@@ -106,7 +108,7 @@ class SourceAsReadSerializer(serializers.Serializer[Any]):
 
 
 class ArtifactVersionSerializer(serializers.Serializer[Any]):
-    """One immutable state of an artifact."""
+    """An immutable version of an artifact."""
 
     id = serializers.IntegerField()
     project = serializers.CharField()
@@ -115,14 +117,16 @@ class ArtifactVersionSerializer(serializers.Serializer[Any]):
     version = serializers.CharField()
     digest = serializers.CharField()
     uri = serializers.CharField()
-    source = SourceAsReadSerializer()  # type: ignore[assignment]  # a field's name that the base class uses otherwise
+    source = SourceAsReadSerializer()  # type: ignore[assignment]  # shadows Field.source
     registered_by = serializers.CharField()
     registered_at = serializers.DateTimeField()
-    barred = serializers.BooleanField(help_text="It was found to be bad; `bars/` says why.")
+    barred = serializers.BooleanField(
+        help_text="Whether the version is quarantined. See `bars/` for the reason."
+    )
 
 
 class MissingAuthorsSerializer(StrictSerializer):
-    """Authors who were not named when the version was registered."""
+    """Authors who were missing when the version was registered."""
 
     authors = serializers.ListField(
         child=AuthorSerializer(), required=False, max_length=MOST_AUTHORS
@@ -131,12 +135,12 @@ class MissingAuthorsSerializer(StrictSerializer):
         max_length=64,
         required=False,
         allow_blank=True,
-        help_text="A commit: with these, everybody is named of all commits after it.",
+        help_text="The commit after which the author list is now complete.",
     )
 
 
 class ArtifactVersionFilter(filters.FilterSet):
-    """Which versions."""
+    """Filters for the artifact version list."""
 
     artifact = filters.CharFilter("artifact__name")
     kind = filters.ChoiceFilter(field_name="artifact__kind", choices=ArtifactKind.choices)
@@ -159,8 +163,8 @@ class ArtifactVersionsView(Endpoint):
     )
     def get(self, request: Request, slug: str) -> HttpResponse:
         """Newest first."""
-        asked = checked(_form()(request.query_params))
-        return self.fetched(LISTING.fetch([], {**asked, "of": self.project(slug).pk}))
+        filter_values = checked(_form()(request.query_params))
+        return self.fetched(LISTING.fetch([], {**filter_values, "of": self.project(slug).pk}))
 
     @call(
         "artifact versions",
@@ -169,11 +173,11 @@ class ArtifactVersionsView(Endpoint):
         body=NewArtifactVersionSerializer,
         answer=ArtifactVersionSerializer,
         status=201,
-        also={200: "The same version was registered before; nothing changed."},
+        also={200: "This version was already registered. Nothing changed."},
         scope=Scope.ARTIFACTS,
     )
     def post(self, request: Request, slug: str) -> HttpResponse:
-        """Needs ``register_artifact`` there. The same label with another digest is refused with 409."""
+        """Requires ``register_artifact``. Returns 409 if the label is registered with another digest."""
         project = self.project(slug)
         fields = self.body(NewArtifactVersionSerializer)
         source = fields.pop("source", {})
@@ -190,12 +194,12 @@ class ArtifactVersionView(Endpoint):
 
     @call(
         "artifact versions",
-        "Read an artifact version",
+        "Get an artifact version",
         name="artifact_versions_read",
         answer=ArtifactVersionSerializer,
     )
     def get(self, request: Request, pk: int) -> HttpResponse:
-        """By its id."""
+        """Looks up the version by ID."""
         return self.written(document_of(visible_version(pk, self.caller).pk))
 
 
@@ -206,14 +210,17 @@ class AuthorsView(Endpoint):
 
     @call(
         "artifact versions",
-        "Say who else wrote an artifact version",
+        "Add authors to an artifact version",
         name="artifact_versions_add_authors",
         body=MissingAuthorsSerializer,
         answer=ArtifactVersionSerializer,
         scope=Scope.ARTIFACTS,
     )
     def post(self, request: Request, pk: int) -> HttpResponse:
-        """Needs ``register_artifact`` there. Nobody is taken off, and whoever adds may not sign for it."""
+        """Requires ``register_artifact``.
+
+        Authors cannot be removed, and you can no longer approve the version.
+        """
         version = visible_version(pk, self.caller)
         fields = {"authors": [], **self.body(MissingAuthorsSerializer)}
         add_authors(version, **fields, by=self.caller)
@@ -221,15 +228,11 @@ class AuthorsView(Endpoint):
 
 
 def visible_version(pk: int, caller: User) -> ArtifactVersion:
-    """Return the version.
-
-    Raises:
-        NotFound: there is none, or the caller may not see its project.
-    """
-    found = ArtifactVersion.objects.visible_to(caller).filter(pk=pk).first()
-    if found is None:
-        raise NotFound(f"There is no artifact version {pk} that you may see.")
-    return found
+    """Return the version, or raise ``NotFound`` if it does not exist or is not visible."""
+    version = ArtifactVersion.objects.visible_to(caller).filter(pk=pk).first()
+    if version is None:
+        raise NotFound(f"There is no artifact version {pk} that you have access to.")
+    return version
 
 
 LISTING: Final = Listing(
@@ -278,7 +281,7 @@ def document_of(pk: int) -> str:
 
 @cache
 def _form() -> type[forms.Form]:
-    """Return django-filter's form; composing it anew takes longer than the query."""
+    """Return the filter form class. Cached, because building it takes longer than the query."""
     form: type[forms.Form] = ArtifactVersionFilter(
         queryset=ArtifactVersion.objects.none()
     ).get_form_class()

@@ -1,4 +1,4 @@
-"""Who calls: a bearer token, and what that token opens at most."""
+"""Bearer token authentication and scope checks."""
 
 from datetime import datetime, timedelta
 from functools import cache
@@ -21,17 +21,18 @@ from catalog.statement import rows_of
 from catalog.tokens import TOKEN, digest_of
 
 if TYPE_CHECKING:
-    from rest_framework.views import APIView  # loads these classes itself, by the settings' names
+    from rest_framework.views import (
+        APIView,
+    )  # avoids a cycle: DRF imports this module from its settings
 
 REFUSED: Final = (
-    "The bearer token is not valid: it is unknown, ran out, was revoked, "
-    "or its account may no longer sign in."
+    "The bearer token is invalid. It is unknown, expired or revoked, or its account is deactivated."
 )
 _KEPT: Final = "token_account"
-"""Where the answer is kept on the request: the idempotency middleware asks before the view does."""
+"""Caches the result on the request, because the idempotency middleware authenticates first."""
 USE_NOTED_EVERY: Final = timedelta(minutes=1)
 
-# Skips the row when another request is noting the same: the time is then right anyway.
+# Skips the row if a concurrent request is already updating it.
 _NOTE_USE = """
 UPDATE catalog_apitoken SET last_used_at = %s WHERE id IN (
     SELECT id FROM catalog_apitoken WHERE id = %s FOR UPDATE SKIP LOCKED
@@ -40,39 +41,39 @@ UPDATE catalog_apitoken SET last_used_at = %s WHERE id IN (
 
 
 class TokenAuthentication(BaseAuthentication):
-    """``Authorization: Bearer gh_…``. What is wrong with a token is told to nobody."""
+    """Authenticates ``Authorization: Bearer gh_…``. Errors do not reveal why a token is invalid."""
 
     def authenticate(self, request: Request | HttpRequest) -> tuple[User, ApiToken] | None:
-        """Return the account and its token, None when no bearer token came; one query.
+        """Return the user and token, or None if there is no bearer token. Runs one query.
 
         Raises:
-            AuthenticationFailed: the token is not good, for whatever reason.
+            AuthenticationFailed: the token is invalid.
         """
-        plain_request = request._request if isinstance(request, Request) else request  # noqa: SLF001 -- there is no public way to it
-        found = getattr(plain_request, _KEPT, None)
-        if found is None:
-            found = account_of(plain_request.headers.get("Authorization", ""))
-            setattr(plain_request, _KEPT, found)
-        if found is not None and isinstance(request, Request):  # the view is about to run
-            note_token(found[1].pk)
-        return found
+        django_request = request._request if isinstance(request, Request) else request  # noqa: SLF001 -- DRF has no public accessor
+        credentials = getattr(django_request, _KEPT, None)
+        if credentials is None:
+            credentials = account_of(django_request.headers.get("Authorization", ""))
+            setattr(django_request, _KEPT, credentials)
+        if credentials is not None and isinstance(request, Request):  # the view is about to run
+            note_token(credentials[1].pk)
+        return credentials
 
     def authenticate_header(self, request: Request) -> str:
-        """Return the challenge, which makes the refusal a 401."""
+        """Return the ``WWW-Authenticate`` challenge, so that DRF responds with 401."""
         if "Authorization" in request.headers:
             return 'Bearer realm="Gatehouse", error="invalid_token"'
         return 'Bearer realm="Gatehouse"'
 
 
 def account_of(authorization: str) -> tuple[User, ApiToken] | None:
-    """Return the account and the token that the header's value names, None when it is no bearer token."""
-    scheme, _, plain = authorization.partition(" ")
+    """Return the user and token for an ``Authorization`` header, or None if it is not a bearer token."""
+    scheme, _, plaintext = authorization.partition(" ")
     if scheme.lower() != "bearer":
         return None
-    if not TOKEN.fullmatch(plain.strip()):
+    if not TOKEN.fullmatch(plaintext.strip()):
         raise AuthenticationFailed(REFUSED)
     now = timezone.now()
-    token = _usable(digest_of(plain.strip()), now)
+    token = _usable(digest_of(plaintext.strip()), now)
     if token is None:
         raise AuthenticationFailed(REFUSED)
     _note_use(token, now)
@@ -80,14 +81,14 @@ def account_of(authorization: str) -> tuple[User, ApiToken] | None:
 
 
 def _usable(digest: str, now: datetime) -> ApiToken | None:
-    """Return the token with its account: ``ApiToken.objects.usable()``, not composed at every call."""
+    """Return the token with its user. A prepared equivalent of ``ApiToken.objects.usable()``."""
     rows = rows_of(_statement(), {"digest": digest, "now": now}, binary=True)
     if not rows:
         return None
     row = rows[0]
-    of_token, of_account = _columns(ApiToken), _columns(User)
-    token: ApiToken = ApiToken.from_db(DEFAULT_DB_ALIAS, of_token, row[: len(of_token)])
-    token.user = User.from_db(DEFAULT_DB_ALIAS, of_account, row[len(of_token) :])
+    token_columns, user_columns = _columns(ApiToken), _columns(User)
+    token: ApiToken = ApiToken.from_db(DEFAULT_DB_ALIAS, token_columns, row[: len(token_columns)])
+    token.user = User.from_db(DEFAULT_DB_ALIAS, user_columns, row[len(token_columns) :])
     return token
 
 
@@ -100,7 +101,7 @@ def _statement() -> str:
         FROM catalog_apitoken token JOIN catalog_user account ON account.id = token.user_id
         WHERE token.digest = %(digest)s AND token.expires_at > %(now)s AND token.revoked_at IS NULL
           AND account.is_active
-    """  # noqa: S608 -- composed of the models' own columns
+    """  # noqa: S608 -- built from model column names
 
 
 @cache
@@ -109,11 +110,7 @@ def _columns(model: type[Model]) -> list[str]:
 
 
 def ensure_still_good(request: Request) -> None:
-    """Refuse a call that has been held while its token ran out or was revoked; a session stays as it came.
-
-    Raises:
-        AuthenticationFailed: the token is no longer good.
-    """
+    """Raise ``AuthenticationFailed`` if the token expired or was revoked during a long-polling request."""
     token = request.auth
     if isinstance(token, ApiToken) and not ApiToken.objects.usable().filter(pk=token.pk).exists():
         raise AuthenticationFailed(REFUSED)
@@ -126,13 +123,13 @@ def _note_use(token: ApiToken, now: datetime) -> None:
 
 
 class TokenScope(BasePermission):
-    """A token opens what its scopes say: ``read`` for reading, the view's ``required_scope`` for the rest.
+    """Requires the ``read`` scope for safe methods and the view's ``required_scope`` for all others.
 
-    Scopes only narrow. What the account may do at all is asked by the action.
+    Scopes only restrict. Actions check the account's permissions.
     """
 
     def has_permission(self, request: Request, view: "APIView") -> bool:
-        """Let the call through, or refuse it with the scope that it lacks."""
+        """Return True, or raise ``NotPermitted`` naming the missing scope."""
         token = request.auth
         if not isinstance(token, ApiToken):
             return True
@@ -140,12 +137,13 @@ class TokenScope(BasePermission):
         if required not in token.scopes:
             scopes = ", ".join(sorted(token.scopes)) or "none"
             raise NotPermitted(
-                f"This needs a token with the scope {str(required)!r}; this one has {scopes}.",
+                f"This request requires a token with the {str(required)!r} scope. The token's "
+                f"scopes are: {scopes}.",
                 extra={"required_scope": str(required)},
             )
         return True
 
 
 def scope_of(view: "APIView") -> Scope:
-    """Return the scope that writing through the view needs; ``admin`` where it names none."""
+    """Return the scope that the view requires for writes (default: ``admin``)."""
     return getattr(view, "required_scope", Scope.ADMIN)

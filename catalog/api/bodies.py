@@ -1,4 +1,4 @@
-"""How large a body may be, in every app."""
+"""Handling of oversized request bodies."""
 
 from contextlib import suppress
 from typing import Final
@@ -11,15 +11,15 @@ _BLOCK: Final = 256 * 1024
 
 
 class TooLarge(APIException):
-    """The body is larger than the call takes."""
+    """The request body exceeds the endpoint's size limit."""
 
     status_code = 413
     default_code = "too_large"
 
 
 def drain(request: HttpRequest) -> None:
-    """Read what is still coming: a client that is still sending would see a reset, not the answer."""
-    left = DRAINED_AT_MOST
-    with suppress(UnreadablePostError):  # the client is gone
-        while left > 0 and (block := request.read(_BLOCK)):
-            left -= len(block)
+    """Discard the rest of the body. Otherwise a client that is still sending gets a connection reset."""
+    remaining = DRAINED_AT_MOST
+    with suppress(UnreadablePostError):  # the client disconnected
+        while remaining > 0 and (chunk := request.read(_BLOCK)):
+            remaining -= len(chunk)

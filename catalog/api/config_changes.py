@@ -93,7 +93,7 @@ class ConfigChangeView(ConfigChangeEndpoint):
 
     @call(
         "config-changes",
-        "Read a configuration change",
+        "Get a configuration change",
         name="config_changes_read",
         answer=ConfigChangeSerializer,
     )

@@ -1,9 +1,9 @@
-"""Parts of addresses."""
+"""URL path converters for the API."""
 
 from django.urls.converters import StringConverter
 
 
 class NameConverter(StringConverter):
-    """A name without slash and without what no name may hold: a NUL character is 404, not an error."""
+    """Matches a name without slashes or NUL characters, so that a NUL returns 404 instead of 500."""
 
     regex = r"[^/\x00]{1,300}"

@@ -1,4 +1,4 @@
-"""How a view tells the OpenAPI document what it takes and gives."""
+"""Decorators that describe API operations in the OpenAPI document."""
 
 from collections.abc import Callable, Sequence
 from typing import Any, TypeVar
@@ -11,7 +11,7 @@ from catalog.models import TokenScope as Scope
 View = TypeVar("View", bound=Callable[..., Any])
 
 
-def call(  # noqa: PLR0913 -- every one is keyword-only and most calls need few
+def call(  # noqa: PLR0913 -- mostly optional keyword arguments
     tag: str,
     summary: str,
     *,
@@ -23,33 +23,37 @@ def call(  # noqa: PLR0913 -- every one is keyword-only and most calls need few
     parameters: Sequence[OpenApiParameter] = (),
     scope: Scope | None = None,
 ) -> Callable[[View], View]:
-    """Describe one call.
+    """Describe one API operation.
 
     Args:
-        tag: the noun under which the docs page lists it.
-        summary: one line for the docs page; the method's docstring says more.
-        name: the operation's id, unique in the API.
-        body: serializer of the request, None for none.
-        answer: serializer of the answer (``many=True`` is a page), None for no content.
-        status: of the good answer.
-        also: further good statuses with the same answer, and when they come.
-        scope: what a token needs; reading needs ``read``.
+        tag: the section of the API reference.
+        summary: a one-line title. The method's docstring is the description.
+        name: the unique operation ID.
+        body: the request serializer, if any.
+        response: the response serializer, if any. ``many=True`` means a paginated list.
+        status: the success status code.
+        other_statuses: descriptions of further success codes with the same response body.
+        scope: the required token scope (default: ``read``).
     """
-    good = {status: _response(answer, "")}
-    good |= {other: _response(answer, why) for other, why in (also or {}).items()}
+    responses = {status: _response(answer, "")}
+    responses |= {
+        code: _response(answer, description) for code, description in (also or {}).items()
+    }
     return extend_schema(
         tags=[tag],
         summary=summary,
         operation_id=name,
         request=body,
-        responses=good,
+        responses=responses,
         parameters=list(parameters),
         extensions={"x-scope": str(scope or Scope.READ)},
     )
 
 
-def _response(answer: Any, why: str) -> OpenApiResponse:
-    return OpenApiResponse(response=answer, description=why or ("Done." if answer is None else ""))
+def _response(response: Any, description: str) -> OpenApiResponse:
+    return OpenApiResponse(
+        response=response, description=description or ("Success." if response is None else "")
+    )
 
 
 def query(name: str, kind: type | OpenApiTypes, description: str) -> OpenApiParameter:

@@ -1,4 +1,4 @@
-"""What every view of the REST API stands on, in all apps."""
+"""The base view for the REST API of all apps."""
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -24,10 +24,10 @@ Found = TypeVar("Found", bound=Model)
 
 
 class Endpoint(GenericAPIView[Any]):
-    """One address. Reads start from ``visible_to(caller)``; writes call one action each.
+    """Base class for API views. Reads start from ``visible_to(caller)``, and each write calls one action.
 
     Attributes:
-        required_scope: what a token needs for anything but reading.
+        required_scope: the token scope needed for write requests.
     """
 
     required_scope: Scope = Scope.ADMIN
@@ -36,18 +36,14 @@ class Endpoint(GenericAPIView[Any]):
 
     @property
     def caller(self) -> User:
-        """Whoever calls."""
+        """The authenticated user."""
         user = self.request.user
         if not isinstance(user, User):
-            raise TypeError("IsAuthenticated stands before every view that asks who calls.")
+            raise TypeError("This view requires an authenticated user.")
         return user
 
     def environment(self, slug: str, name: str) -> Environment:
-        """Return the environment that the address names.
-
-        Raises:
-            NotFound: there is none, or the caller may not see its project.
-        """
+        """Return the environment, or raise ``NotFound`` if it does not exist or is not visible."""
         visible = Environment.objects.visible_to(self.caller).select_related("project")
         return one(
             visible.filter(project__slug=slug, name__now_or_formerly=name),
@@ -57,10 +53,10 @@ class Endpoint(GenericAPIView[Any]):
     def body(
         self, serializer: type[serializers.Serializer[Any]], *, partial: bool = False
     ) -> dict[str, Any]:
-        """Return the checked fields of the request's body.
+        """Return the validated request body.
 
         Raises:
-            ValidationError: what is wrong, field by field.
+            ValidationError: with the errors of each field.
         """
         data = self.request.data
         if not partial:
@@ -68,64 +64,56 @@ class Endpoint(GenericAPIView[Any]):
                 fields = dict(_shared(serializer).run_validation(data))
                 self._understood = times_without_zone(_shared(serializer), data)
                 return fields
-        # Says what is wrong in DRF's own words.
-        checked = serializer(data=data, partial=partial)
-        checked.is_valid(raise_exception=True)
-        self._understood = times_without_zone(checked, data)
-        return dict(checked.validated_data)
+        # Validate again with a new instance to get DRF's standard error response.
+        instance = serializer(data=data, partial=partial)
+        instance.is_valid(raise_exception=True)
+        self._understood = times_without_zone(instance, data)
+        return dict(instance.validated_data)
 
     def finalize_response(self, request: Request, response: Any, *args: Any, **kwargs: Any) -> Any:
-        """Say in the answer how times without a zone were read."""
+        """Report in the response how timestamps without a time zone were interpreted."""
         say(response, self._understood)
         return super().finalize_response(request, response, *args, **kwargs)
 
     def project(self, slug: str) -> Project:
-        """Return the project that the address names.
-
-        Raises:
-            NotFound: there is none, or the caller may not see it.
-        """
-        found = visible_project(slug, caller=self.caller)
-        if found is None:
-            raise NotFound(f"There is no project {slug} that you may see.")
-        return found
+        """Return the project, or raise ``NotFound`` if it does not exist or is not visible."""
+        project = visible_project(slug, caller=self.caller)
+        if project is None:
+            raise NotFound(f"There is no project {slug} that you have access to.")
+        return project
 
     def listed(
-        self, queryset: QuerySet[Any, Any], shape: type[serializers.Serializer[Any]]
+        self, queryset: QuerySet[Any, Any], serializer_class: type[serializers.Serializer[Any]]
     ) -> Response:
-        """Return one page of the filtered rows."""
+        """Filter, paginate and serialize the queryset."""
         rows: Sequence[Any] = self.paginate_queryset(self.filter_queryset(queryset)) or []
-        return self.get_paginated_response(shape(rows, many=True).data)
+        return self.get_paginated_response(serializer_class(rows, many=True).data)
 
     def written(self, document: str, status: int = 200) -> HttpResponse:
-        """Return a document that the database has written."""
+        """Return a response for JSON that the database has already serialized."""
         return HttpResponse(document, status=status, content_type="application/json")
 
     def fetched(self, fetch: Fetch) -> HttpResponse:
-        """Return one page of documents that the database has written."""
+        """Return a paginated response for rows that the database serializes as JSON."""
         paginator: Any = self.paginator
         rows = paginator.paginate_fetched(fetch, self.request)
         renderer: Any = self.renderer_classes[0]()
-        frame: bytes = renderer.render(paginator.page([]))
+        envelope: bytes = renderer.render(paginator.page([]))
         results = ",".join(document for _, document in rows).encode()
         return HttpResponse(
-            frame.removesuffix(b"]}") + results + b"]}", content_type="application/json"
+            envelope.removesuffix(b"]}") + results + b"]}", content_type="application/json"
         )
 
 
 @cache
 def _shared(serializer: type[serializers.Serializer[Any]]) -> serializers.Serializer[Any]:
-    """Return the one instance that only checks: to build one copies every field, each time."""
+    """Return a shared instance for validation only, because creating a serializer copies all its fields."""
     return serializer()
 
 
-def one(queryset: QuerySet[Found, Any], what: str) -> Found:
-    """Return the one row.
-
-    Raises:
-        NotFound: there is none among those that the caller may see; ``what`` says which, as "no …".
-    """
-    found: Found | None = queryset.first()
-    if found is None:
-        raise NotFound(f"There is {what} that you may see.")
-    return found
+def one(queryset: QuerySet[Found, Any], label: str) -> Found:
+    """Return the first row, or raise ``NotFound``. ``label`` completes the message: "no team web"."""
+    row: Found | None = queryset.first()
+    if row is None:
+        raise NotFound(f"There is {label} that you have access to.")
+    return row

@@ -1,4 +1,4 @@
-"""Environments of a project. One environment with what runs there is read in deployments."""
+"""REST API for listing and creating environments. The detail endpoint is in ``deployments``."""
 
 from typing import Any
 
@@ -18,7 +18,7 @@ LAST_POSITION = 32767
 
 
 class EnvironmentSerializer(serializers.Serializer[Any]):
-    """A place a release can be put."""
+    """A deployment environment of a project."""
 
     id = serializers.IntegerField()
     project = serializers.CharField(source="project.slug")
@@ -26,7 +26,7 @@ class EnvironmentSerializer(serializers.Serializer[Any]):
     former_names = serializers.ListField(
         child=serializers.CharField(),
         source="other_names",
-        help_text="It answers to these as well.",
+        help_text="Former names, which still resolve to this environment.",
     )
     tier = serializers.ChoiceField(Tier.choices)
     position = serializers.IntegerField()
@@ -35,12 +35,12 @@ class EnvironmentSerializer(serializers.Serializer[Any]):
     )
     created_at = serializers.DateTimeField()
     retired_at = serializers.DateTimeField(
-        allow_null=True, help_text="Since when nothing is put there any more."
+        allow_null=True, help_text="When the environment was retired."
     )
 
 
 class NewEnvironmentSerializer(StrictSerializer):
-    """An environment to add; without a position it comes last on the promotion path."""
+    """A new environment. Without a position, it is last in the promotion order."""
 
     name = Text(max_length=63)
     tier = Choice(Tier.choices)
@@ -49,7 +49,7 @@ class NewEnvironmentSerializer(StrictSerializer):
 
 
 class EnvironmentFilter(filters.FilterSet):
-    """Which environments."""
+    """Filters for the environment list."""
 
     class Meta:
         model = Environment
@@ -70,13 +70,13 @@ class EnvironmentsView(Endpoint):
         answer=EnvironmentSerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
-        """Newest first; ``position`` says where each is on the promotion path."""
+        """Newest first. ``position`` gives the promotion order."""
         rows = Environment.objects.filter(project=self.project(slug)).select_related("project")
         return self.listed(rows, EnvironmentSerializer)
 
     @call(
         "environments",
-        "Add an environment",
+        "Create an environment",
         name="environments_create",
         body=NewEnvironmentSerializer,
         answer=EnvironmentSerializer,
@@ -84,7 +84,7 @@ class EnvironmentsView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str) -> Response:
-        """Needs ``manage_project`` there."""
+        """Requires ``manage_project``."""
         project = self.project(slug)
         environment = create_environment(
             project, **self.body(NewEnvironmentSerializer), by=self.caller

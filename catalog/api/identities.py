@@ -1,4 +1,4 @@
-"""The names under which other systems know people and machines: they decide who wrote what."""
+"""REST API for linked identities, which attribute commits and models to accounts."""
 
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -15,7 +15,7 @@ from catalog.models import TokenScope as Scope
 
 
 class NewIdentitySerializer(StrictSerializer):
-    """A name to note."""
+    """An identity to link."""
 
     kind = Choice(IdentityKind.choices)
     value = Text(max_length=254)
@@ -28,7 +28,7 @@ class IdentitiesView(Endpoint):
 
     @call(
         "people",
-        "Note under which name another system knows a person",
+        "Link an identity to a user",
         name="people_add_identity",
         body=NewIdentitySerializer,
         answer=IdentitySerializer,
@@ -36,7 +36,10 @@ class IdentitiesView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, username: str) -> Response:
-        """Needs ``manage_people``. Nobody notes their own: it decides what they may not sign."""
+        """Requires ``manage_people``.
+
+        You cannot link your own, because identities determine who can approve.
+        """
         person = person_named(username)
         identity = add_identity(person, **self.body(NewIdentitySerializer), by=self.caller)
         return Response(IdentitySerializer(identity).data, status=201)
@@ -49,13 +52,13 @@ class IdentityView(Endpoint):
 
     @call(
         "people",
-        "Remove a person's name in another system",
+        "Unlink an identity from a user",
         name="people_remove_identity",
         status=204,
         scope=Scope.ADMIN,
     )
     def delete(self, request: Request, username: str, pk: int) -> Response:
-        """Needs ``manage_people``. Nobody removes their own."""
+        """Requires ``manage_people``. You cannot unlink your own identities."""
         rows = Identity.objects.filter(user=person_named(username), pk=pk)
         remove_identity(one(rows, f"no identity {pk} of {username}"), by=self.caller)
         return Response(status=204)
@@ -68,7 +71,7 @@ class MachineIdentitiesView(Endpoint):
 
     @call(
         "service accounts",
-        "Note under which name a machine commits",
+        "Link an identity to a service account",
         name="service_accounts_add_identity",
         body=NewIdentitySerializer,
         answer=IdentitySerializer,
@@ -76,9 +79,9 @@ class MachineIdentitiesView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, username: str) -> Response:
-        """Needs ``manage_people``. A bot's commits are then nobody's unknown work."""
-        machine = visible_account(username, self.caller).user
-        identity = add_identity(machine, **self.body(NewIdentitySerializer), by=self.caller)
+        """Requires ``manage_people``. The bot's commits then no longer count as having an unknown author."""
+        user = visible_account(username, self.caller).user
+        identity = add_identity(user, **self.body(NewIdentitySerializer), by=self.caller)
         return Response(IdentitySerializer(identity).data, status=201)
 
 
@@ -89,13 +92,13 @@ class MachineIdentityView(Endpoint):
 
     @call(
         "service accounts",
-        "Remove a machine's name in another system",
+        "Unlink an identity from a service account",
         name="service_accounts_remove_identity",
         status=204,
         scope=Scope.ADMIN,
     )
     def delete(self, request: Request, username: str, pk: int) -> Response:
-        """Needs ``manage_people``."""
+        """Requires ``manage_people``."""
         rows = Identity.objects.filter(user=visible_account(username, self.caller).user, pk=pk)
         remove_identity(one(rows, f"no identity {pk} of {username}"), by=self.caller)
         return Response(status=204)

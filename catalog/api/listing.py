@@ -1,4 +1,4 @@
-"""Long lists by one statement each: the database picks the page and writes the documents, no object a row."""
+"""Fast list endpoints: PostgreSQL selects the page and serializes it as JSON in one query."""
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
@@ -10,18 +10,14 @@ from rest_framework.exceptions import ValidationError
 from catalog.statement import rows_of
 
 Fetch = Callable[[str, int | None, int], list[tuple[int, str]]]
-"""(towards "a"fter or "b"efore, the key to start from, how many) → (key, JSON) in that order."""
+"""Takes a direction ("a" for after, "b" for before), a cursor and a limit. Returns (key, JSON) rows."""
 
 UTC = """to_char({} AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')"""
-"""A time as the API writes it."""
+"""SQL template that formats a timestamp as the API does."""
 
 
 def checked(form: forms.Form) -> dict[str, Any]:
-    """Return the filters that are given.
-
-    Raises:
-        ValidationError: one holds what it cannot hold.
-    """
+    """Return the non-empty filter values, or raise ``ValidationError``."""
     if not form.is_valid():
         errors: Any = form.errors
         raise ValidationError(errors)
@@ -30,14 +26,14 @@ def checked(form: forms.Form) -> dict[str, Any]:
 
 @dataclass(frozen=True)
 class Listing:
-    """A list, as parts of SQL; all of it constants of the code, never of a request.
+    """The SQL fragments of a list endpoint. All must be constants, never request data.
 
     Attributes:
-        key: the column that orders it, newest last, such as ``cr.number``.
+        key: the ordering column, highest for the newest row, such as ``cr.number``.
         source: the table with its alias.
-        document: an expression that makes a row's document.
-        joins: what the document needs beside the table.
-        conditions: filter → condition with a parameter of that name.
+        document: an expression that builds a row's JSON.
+        joins: the joins that ``document`` needs.
+        conditions: SQL condition by filter name. Each uses a parameter of the same name.
     """
 
     key: str
@@ -46,25 +42,28 @@ class Listing:
     joins: str
     conditions: Mapping[str, str]
 
-    def fetch(self, always: Iterable[str], parameters: Mapping[str, Any]) -> Fetch:
-        """Return how to get rows that meet ``always`` and every filter that has a parameter."""
-        wanted = [*always, *(sql for name, sql in self.conditions.items() if name in parameters)]
+    def fetch(self, base_conditions: Iterable[str], parameters: Mapping[str, Any]) -> Fetch:
+        """Return a function that fetches the rows matching the base conditions and the filters."""
+        conditions = [
+            *base_conditions,
+            *(sql for name, sql in self.conditions.items() if name in parameters),
+        ]
 
         def rows(towards: str, start: int | None, limit: int) -> list[tuple[int, str]]:
             keyset = (
                 [] if start is None else [f"{self.key} {'>' if towards == 'a' else '<'} %(start)s"]
             )
             order = "ASC" if towards == "a" else "DESC"
-            statement = self._statement([*wanted, *keyset], order, limit)
-            found = rows_of(statement, {**parameters, "start": start})
-            return [(int(key), str(document)) for key, document in found]
+            sql = self._statement([*conditions, *keyset], order, limit)
+            results = rows_of(sql, {**parameters, "start": start})
+            return [(int(key), str(document)) for key, document in results]
 
         return rows
 
     def _statement(self, conditions: list[str], order: str, limit: int) -> str:
-        # The page is picked before anything is joined to it: the cost does not grow with the table.
-        # The limit is no parameter: a plan that has to be good for any limit is never taken, and to plan
-        # anew takes five times as long as to answer.
+        # The page is selected before any join, so the cost does not grow with the table. The limit
+        # is inlined: with a parameter, PostgreSQL never reuses the generic plan, and planning takes
+        # five times as long as executing.
         return f"""
             WITH page AS MATERIALIZED (
                 SELECT {self.key} AS key FROM {self.source}
@@ -74,4 +73,4 @@ class Listing:
             SELECT page.key, ({self.document})::text
             FROM page JOIN {self.source} ON {self.key} = page.key {self.joins}
             ORDER BY page.key {order}
-        """  # noqa: S608 -- composed of constants; what a request says is a parameter
+        """  # noqa: S608 -- built from constants; request values are parameters

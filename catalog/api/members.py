@@ -1,4 +1,4 @@
-"""Who has which role in a project."""
+"""REST API for project memberships."""
 
 from typing import Any
 
@@ -19,7 +19,7 @@ from catalog.models import TokenScope as Scope
 
 
 class MembershipSerializer(serializers.Serializer[Any]):
-    """A person or a team has a role; no environments means all of them."""
+    """A role assigned to a user or team. Empty `environments` means all environments."""
 
     id = serializers.IntegerField()
     project = serializers.CharField(source="project.slug")
@@ -33,7 +33,7 @@ class MembershipSerializer(serializers.Serializer[Any]):
 
 
 class NewMembershipSerializer(StrictSerializer):
-    """A role to give: to a user (by user name) or a team (by slug), perhaps not everywhere or for ever."""
+    """A role to assign to a user (by username) or team (by slug), optionally limited or expiring."""
 
     user = Text(max_length=150, required=False)
     team = Text(max_length=63, required=False)
@@ -43,7 +43,7 @@ class NewMembershipSerializer(StrictSerializer):
 
 
 class MembershipFilter(filters.FilterSet):
-    """Which memberships."""
+    """Filters for the membership list."""
 
     user = filters.CharFilter("user__username")
     team = filters.CharFilter("team__slug")
@@ -59,12 +59,12 @@ class MembersView(Endpoint):
 
     @call(
         "members",
-        "List who has which role in a project",
+        "List a project's members",
         name="members_list",
         answer=MembershipSerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
-        """Only what is in force now."""
+        """Returns only active memberships."""
         rows = (
             Membership.objects.filter(project=self.project(slug))
             .live()
@@ -75,7 +75,7 @@ class MembersView(Endpoint):
 
     @call(
         "members",
-        "Give a role",
+        "Assign a role",
         name="members_create",
         body=NewMembershipSerializer,
         answer=MembershipSerializer,
@@ -83,7 +83,7 @@ class MembersView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str) -> Response:
-        """Needs ``manage_members`` there. Name either a ``user`` or a ``team``."""
+        """Requires ``manage_members``. Specify either ``user`` or ``team``."""
         project = self.project(slug)
         membership = give_membership(
             project, **_named(project, self.body(NewMembershipSerializer)), by=self.caller
@@ -98,16 +98,16 @@ class MemberView(Endpoint):
 
     @call("members", "End a membership", name="members_end", status=204, scope=Scope.ADMIN)
     def delete(self, request: Request, pk: int) -> Response:
-        """Needs ``manage_members`` in its project. Its permissions end at once; the row stays as history."""
+        """Requires ``manage_members``. The permissions end immediately, and the record is kept as history."""
         visible = Membership.objects.filter(project__in=Project.objects.visible_to(self.caller))
         end_membership(one(visible.filter(pk=pk), f"no membership {pk}"), by=self.caller)
         return Response(status=204)
 
 
 def _named(project: Project, fields: dict[str, Any]) -> dict[str, Any]:
-    """Return the fields with the things that their names stand for."""
+    """Replace the names in the request with model instances."""
     names = fields.pop("environments", [])
-    named: dict[str, Any] = {
+    resolved: dict[str, Any] = {
         "role": _known("role", fields["role"], Role.objects.filter(slug=fields["role"])),
         "environments": [
             _known(
@@ -120,14 +120,16 @@ def _named(project: Project, fields: dict[str, Any]) -> dict[str, Any]:
         "expires_at": fields.get("expires_at"),
     }
     if "user" in fields:
-        named["user"] = _known("user", fields["user"], User.objects.filter(username=fields["user"]))
+        resolved["user"] = _known(
+            "user", fields["user"], User.objects.filter(username=fields["user"])
+        )
     if "team" in fields:
-        named["team"] = _known("team", fields["team"], Team.objects.filter(slug=fields["team"]))
-    return named
+        resolved["team"] = _known("team", fields["team"], Team.objects.filter(slug=fields["team"]))
+    return resolved
 
 
 def _known(field: str, name: str, queryset: QuerySet[Any]) -> Model:
-    found: Model | None = queryset.first()
-    if found is None:
-        raise InvalidInput.of(field, f"There is no {field.removesuffix('s')} {name!r:.80}.")
-    return found
+    instance: Model | None = queryset.first()
+    if instance is None:
+        raise InvalidInput.of(field, f"No {field.removesuffix('s')} is named {name!r:.80}.")
+    return instance

@@ -1,4 +1,4 @@
-"""Fields of the API made of a model's fields: choices and limits stand there."""
+"""Build serializer fields from model fields, so that choices and limits are defined once."""
 
 from collections.abc import Iterable
 from typing import Any
@@ -12,11 +12,11 @@ Fields = dict[str, serializers.Field[Any, Any, Any, Any]]
 
 
 class _Shown(serializers.ModelSerializer[Any]):
-    """Knows which field of the API shows which field of a model."""
+    """Maps model fields to response fields."""
 
 
 class _Taken(serializers.ModelSerializer[Any]):
-    """Knows which field of the API takes which field of a model, as strict as the others."""
+    """Maps model fields to strict request fields."""
 
     serializer_field_mapping = {
         **serializers.ModelSerializer.serializer_field_mapping,
@@ -28,12 +28,12 @@ class _Taken(serializers.ModelSerializer[Any]):
 
 
 def taken_by(model: type[models.Model], names: Iterable[str]) -> Fields:
-    """Return the fields of a body, by their names."""
+    """Return request fields by name."""
     return _made(_Taken(), model, names, without=("help_text",))
 
 
 def shown_of(model: type[models.Model], names: Iterable[str]) -> Fields:
-    """Return the fields of an answer, by their names."""
+    """Return response fields by name."""
     return _made(
         _Shown(), model, names, without=("help_text", "required", "max_length", "validators")
     )
@@ -45,9 +45,11 @@ def _made(
     names: Iterable[str],
     without: Iterable[str],
 ) -> Fields:
-    of_model = {field.name: field for field in model._meta.fields}
+    model_fields = {field.name: field for field in model._meta.fields}
     fields = {}
     for name in names:
-        made, options = builder.build_standard_field(name, of_model[name])
-        fields[name] = made(**{key: value for key, value in options.items() if key not in without})
+        field_class, options = builder.build_standard_field(name, model_fields[name])
+        fields[name] = field_class(
+            **{key: value for key, value in options.items() if key not in without}
+        )
     return fields

@@ -1,4 +1,4 @@
-"""People: accounts, not yet what they may do."""
+"""REST API for users."""
 
 from typing import Any
 
@@ -22,7 +22,7 @@ from catalog.permissions import PortalPermission, administers
 
 
 class PersonSerializer(serializers.Serializer[Any]):
-    """A person as everybody may see them."""
+    """A user's public profile."""
 
     username = serializers.CharField()
     name = serializers.CharField(source="display_name")
@@ -31,7 +31,7 @@ class PersonSerializer(serializers.Serializer[Any]):
 
 
 class IdentitySerializer(serializers.Serializer[Any]):
-    """A name under which other systems know a person."""
+    """An email address or username that identifies a user in another system."""
 
     id = serializers.IntegerField()
     kind = serializers.ChoiceField(IdentityKind.choices)
@@ -39,7 +39,7 @@ class IdentitySerializer(serializers.Serializer[Any]):
 
 
 class PersonInFullSerializer(PersonSerializer):
-    """A person; e-mail, identities and permissions only for themselves and for those who manage people."""
+    """A user. Email, identities and permissions are visible only to that user and to user managers."""
 
     email = serializers.CharField(allow_null=True)
     identities = IdentitySerializer(many=True, allow_null=True)
@@ -47,7 +47,7 @@ class PersonInFullSerializer(PersonSerializer):
 
 
 class NewPersonSerializer(StrictSerializer):
-    """An account to create; without a password it cannot sign in until it has one."""
+    """A new user. Without a password, the user cannot sign in until one is set."""
 
     username = Text(max_length=150)
     full_name = Text(max_length=150, required=False, allow_blank=True)
@@ -57,7 +57,7 @@ class NewPersonSerializer(StrictSerializer):
 
 
 class PersonChangesSerializer(StrictSerializer):
-    """What is to change; what is not named stays."""
+    """The fields to update. Omitted fields are unchanged."""
 
     full_name = Text(max_length=150, required=False, allow_blank=True)
     email = Text(max_length=254, required=False, allow_blank=True)
@@ -65,13 +65,13 @@ class PersonChangesSerializer(StrictSerializer):
 
 
 class PortalPermissionsSerializer(StrictSerializer):
-    """Exactly what the person may do on the whole portal, such as ``add_project``."""
+    """The user's complete set of global permissions, such as ``add_project``."""
 
     permissions = serializers.ListField(child=Text(max_length=60), max_length=20)
 
 
 class PersonFilter(filters.FilterSet):
-    """Which people."""
+    """Filters for the user list."""
 
     username = filters.CharFilter("username")
     is_active = filters.BooleanFilter("is_active")
@@ -84,14 +84,14 @@ class PeopleView(Endpoint):
     filterset_class = PersonFilter
     required_scope = Scope.ADMIN
 
-    @call("people", "List the people", name="people_list", answer=PersonSerializer(many=True))
+    @call("people", "List users", name="people_list", answer=PersonSerializer(many=True))
     def get(self, request: Request) -> Response:
-        """Newest first; service accounts are listed with their projects."""
+        """Newest first. Service accounts are listed per project."""
         return self.listed(User.objects.filter(kind=UserKind.PERSON), PersonSerializer)
 
     @call(
         "people",
-        "Create an account",
+        "Create a user",
         name="people_create",
         body=NewPersonSerializer,
         answer=PersonInFullSerializer,
@@ -99,7 +99,7 @@ class PeopleView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
-        """Needs the portal permission ``manage_people``. The account holds no role yet."""
+        """Requires the global permission ``manage_people``. The new user has no roles."""
         person = create_person(
             **self.body(NewPersonSerializer), password_is_given=True, by=self.caller
         )
@@ -111,21 +111,21 @@ class PersonView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call("people", "Read a person", name="people_read", answer=PersonInFullSerializer)
+    @call("people", "Get a user", name="people_read", answer=PersonInFullSerializer)
     def get(self, request: Request, username: str) -> Response:
-        """E-mail, identities and permissions are null for those whom they do not concern."""
+        """Email, identities and permissions are null unless you are this user or have ``manage_people``."""
         return Response(_in_full(person_named(username), self.caller))
 
     @call(
         "people",
-        "Change a person",
+        "Update a user",
         name="people_change",
         body=PersonChangesSerializer,
         answer=PersonInFullSerializer,
         scope=Scope.ADMIN,
     )
     def patch(self, request: Request, username: str) -> Response:
-        """Needs the portal permission ``manage_people``, but for one's own name and job title."""
+        """Requires the global permission ``manage_people``, except for your own name and job title."""
         fields = self.body(PersonChangesSerializer)
         person = change_person(person_named(username), **fields, by=self.caller)
         return Response(_in_full(person, self.caller))
@@ -138,19 +138,23 @@ class DeactivatePersonView(Endpoint):
 
     @call(
         "people",
-        "Deactivate an account",
+        "Deactivate a user",
         name="people_deactivate",
         body=EndSerializer,
         answer=PersonInFullSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, username: str) -> Response:
-        """Needs ``manage_people``. Tokens are revoked for good; what the person decided stays on record.
+        """Requires ``manage_people``.
 
-        What they set in motion and has not begun is stopped, unless ``under_way`` is ``go_on``.
+        Revokes the user's tokens permanently; past decisions stay on record.
+
+        Pending work that the user started is stopped, unless ``under_way`` is ``go_on``.
         """
-        going_on = may_go_on(self.body(EndSerializer))
-        person = deactivate_person(person_named(username), may_go_on=going_on, by=self.caller)
+        keep_pending_work = may_go_on(self.body(EndSerializer))
+        person = deactivate_person(
+            person_named(username), keep_pending_work=keep_pending_work, by=self.caller
+        )
         return Response(_in_full(person, self.caller))
 
 
@@ -161,13 +165,13 @@ class ReactivatePersonView(Endpoint):
 
     @call(
         "people",
-        "Let an account act again",
+        "Reactivate a user",
         name="people_reactivate",
         answer=PersonInFullSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, username: str) -> Response:
-        """Needs ``manage_people``. Roles that are still in force hold again; tokens stay revoked."""
+        """Requires ``manage_people``. Unexpired roles apply again, and tokens stay revoked."""
         person = reactivate_person(person_named(username), by=self.caller)
         return Response(_in_full(person, self.caller))
 
@@ -179,40 +183,38 @@ class PortalPermissionsView(Endpoint):
 
     @call(
         "people",
-        "Say what a person may do on the whole portal",
+        "Set a user's global permissions",
         name="people_portal_permissions",
         body=PortalPermissionsSerializer,
         answer=PersonInFullSerializer,
         scope=Scope.ADMIN,
     )
     def put(self, request: Request, username: str) -> Response:
-        """For superusers."""
-        wanted = self.body(PortalPermissionsSerializer)["permissions"]
-        person = set_portal_permissions(person_named(username), permissions=wanted, by=self.caller)
+        """Superusers only."""
+        permissions = self.body(PortalPermissionsSerializer)["permissions"]
+        person = set_portal_permissions(
+            person_named(username), permissions=permissions, by=self.caller
+        )
         return Response(_in_full(person, self.caller))
 
 
 def person_named(username: str) -> User:
-    """Return the person.
-
-    Raises:
-        NotFound: nobody is called so, or it is a machine.
-    """
-    people = User.objects.filter(kind=UserKind.PERSON)
-    return one(people.filter(username=username), f"no person {username!r:.80}")
+    """Return the personal account with this username, or raise ``NotFound``."""
+    users = User.objects.filter(kind=UserKind.PERSON)
+    return one(users.filter(username=username), f"no user {username!r:.80}")
 
 
 def _in_full(person: User, caller: User) -> dict[str, Any]:
-    document = dict(PersonSerializer(person).data)
-    concerned = caller.pk == person.pk or manages_people(caller)
-    document["email"] = person.email if concerned else None
-    document["identities"] = _identities(person) if concerned else None
-    document["portal_permissions"] = _portal_permissions(person) if concerned else None
-    return document
+    data = dict(PersonSerializer(person).data)
+    can_see_details = caller.pk == person.pk or manages_people(caller)
+    data["email"] = person.email if can_see_details else None
+    data["identities"] = _identities(person) if can_see_details else None
+    data["portal_permissions"] = _portal_permissions(person) if can_see_details else None
+    return data
 
 
 def manages_people(user: User) -> bool:
-    """Return whether the account sees what concerns others."""
+    """Return whether the user can see other users' private details."""
     return administers(user) or user.has_perm(PortalPermission.MANAGE_PEOPLE.value)
 
 

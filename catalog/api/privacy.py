@@ -1,4 +1,4 @@
-"""Personal data for machines: erasures with their receipts, legal holds, retention."""
+"""REST API for erasures, legal holds and retention periods."""
 
 from typing import Any
 
@@ -27,10 +27,10 @@ from catalog.models import TokenScope as Scope
 
 
 class ErasureSerializer(serializers.Serializer[Any]):
-    """The erasure of one person's data."""
+    """A request to erase a user's personal data."""
 
     id = serializers.IntegerField()
-    subject = serializers.CharField(help_text="The pseudonym.")
+    subject = serializers.CharField(help_text="The user's pseudonym.")
     state = serializers.CharField()
     basis = serializers.CharField()
     requested_by = serializers.CharField(source="requested_by.pseudonym")
@@ -39,7 +39,7 @@ class ErasureSerializer(serializers.Serializer[Any]):
         source="confirmed_by.pseudonym", default=None, allow_null=True
     )
     confirmed_at = serializers.DateTimeField(allow_null=True)
-    waits_for = serializers.CharField(help_text="Why it was not carried out yet.")
+    waits_for = serializers.CharField(help_text="Why the erasure is postponed, if it is.")
     erased_at = serializers.DateTimeField(allow_null=True)
     event = serializers.IntegerField(allow_null=True)
     erased = serializers.DictField(source="counts", child=serializers.IntegerField())
@@ -48,7 +48,7 @@ class ErasureSerializer(serializers.Serializer[Any]):
 
 
 class NewErasureSerializer(StrictSerializer):
-    """On what basis somebody's data is erased."""
+    """The legal basis for the erasure."""
 
     basis = Choice(ErasureBasis.choices)
 
@@ -67,7 +67,7 @@ class HoldSerializer(serializers.Serializer[Any]):
 
 
 class NewHoldSerializer(StrictSerializer):
-    """What is to be held: a user name or pseudonym, a project's slug, or a request's number."""
+    """A new legal hold. `about` is a username or pseudonym, a project slug, or a change request number."""
 
     kind = Choice(HoldKind.choices)
     about = Text(max_length=200)
@@ -75,22 +75,22 @@ class NewHoldSerializer(StrictSerializer):
 
 
 class RetentionSerializer(serializers.Serializer[Any]):
-    """How long a class of data is kept."""
+    """The retention period of a data class."""
 
     name = serializers.CharField()
     title = serializers.CharField()
     what = serializers.CharField()
-    days = serializers.IntegerField(allow_null=True, help_text="Null is without end.")
+    days = serializers.IntegerField(allow_null=True, help_text="Null means indefinitely.")
 
 
 class RetentionListSerializer(serializers.Serializer[Any]):
-    """All classes."""
+    """The retention periods of all data classes."""
 
     results = RetentionSerializer(many=True)
 
 
 class NewRetentionSerializer(StrictSerializer):
-    """The period from now on; null is without end."""
+    """The new retention period. Null means indefinitely."""
 
     days = Whole(max_value=LONGEST, allow_null=True)
 
@@ -102,7 +102,7 @@ class RequestErasureView(Endpoint):
 
     @call(
         "privacy",
-        "Ask for the erasure of a person's data",
+        "Request the erasure of a user's data",
         name="erasures_request",
         body=NewErasureSerializer,
         answer=ErasureSerializer,
@@ -110,7 +110,7 @@ class RequestErasureView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, username: str) -> Response:
-        """Needs ``manage_privacy``. Somebody else confirms it; a legal hold refuses it."""
+        """Requires ``manage_privacy``. A second user must confirm it. Fails if a legal hold applies."""
         basis = self.body(NewErasureSerializer)["basis"]
         erasure = request_erasure(person_named(username), basis=basis, by=self.caller)
         return Response(ErasureSerializer(erasure).data, status=201)
@@ -121,9 +121,9 @@ class ErasuresView(Endpoint):
 
     queryset = Erasure.objects.none()
 
-    @call("privacy", "List the erasures", name="erasures_list", answer=ErasureSerializer(many=True))
+    @call("privacy", "List erasures", name="erasures_list", answer=ErasureSerializer(many=True))
     def get(self, request: Request) -> Response:
-        """Newest first; for those with ``manage_privacy`` or ``view_whole_audit``."""
+        """Newest first. Requires ``manage_privacy`` or ``view_whole_audit``."""
         require_sight(self.caller)
         return self.listed(_erasures(), ErasureSerializer)
 
@@ -131,9 +131,9 @@ class ErasuresView(Endpoint):
 class ErasureView(Endpoint):
     """``privacy/erasures/{id}/``."""
 
-    @call("privacy", "See how far an erasure is", name="erasures_read", answer=ErasureSerializer)
+    @call("privacy", "Get an erasure", name="erasures_read", answer=ErasureSerializer)
     def get(self, request: Request, pk: int) -> Response:
-        """Its state, what it erased, and the hash of its receipt."""
+        """Returns the status, the counts of erased data and the receipt's hash."""
         require_sight(self.caller)
         return Response(ErasureSerializer(one(_erasures().filter(pk=pk), f"no erasure {pk}")).data)
 
@@ -145,13 +145,13 @@ class ConfirmErasureView(Endpoint):
 
     @call(
         "privacy",
-        "Confirm an erasure that somebody else asked for",
+        "Confirm an erasure",
         name="erasures_confirm",
         answer=ErasureSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Needs ``manage_privacy``. A worker carries it out; there is no way back."""
+        """Requires ``manage_privacy``. The erasure runs in the background and cannot be undone."""
         return Response(ErasureSerializer(confirm_erasure(pk, by=self.caller)).data)
 
 
@@ -162,13 +162,13 @@ class WithdrawErasureView(Endpoint):
 
     @call(
         "privacy",
-        "Withdraw an erasure that was not carried out",
+        "Withdraw an erasure",
         name="erasures_withdraw",
         answer=ErasureSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Needs ``manage_privacy``."""
+        """Requires ``manage_privacy``. Possible only before the erasure has run."""
         return Response(ErasureSerializer(withdraw_erasure(pk, by=self.caller)).data)
 
 
@@ -177,13 +177,13 @@ class ReceiptView(Endpoint):
 
     @extend_schema(
         tags=["privacy"],
-        summary="Download the receipt of an erasure",
+        summary="Download an erasure receipt",
         operation_id="erasures_receipt",
         responses={(200, "application/zip"): OpenApiTypes.BINARY},
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request, pk: int) -> HttpResponse:
-        """A ZIP that verifies with ``gatehouse_verify.py``. Taking it away is an event."""
+        """Returns a ZIP file that ``gatehouse_verify.py`` can verify. The download is audited."""
         erasure = take_receipt(pk, by=self.caller)
         name = f'attachment; filename="{erasure.file_name}"'
         return HttpResponse(
@@ -199,9 +199,9 @@ class HoldsView(Endpoint):
     queryset = LegalHold.objects.none()
     required_scope = Scope.ADMIN
 
-    @call("privacy", "List the legal holds", name="holds_list", answer=HoldSerializer(many=True))
+    @call("privacy", "List legal holds", name="holds_list", answer=HoldSerializer(many=True))
     def get(self, request: Request) -> Response:
-        """Newest first, lifted ones too; for those with ``manage_privacy`` or ``view_whole_audit``."""
+        """Newest first, including released holds. Requires ``manage_privacy`` or ``view_whole_audit``."""
         require_sight(self.caller)
         return self.listed(
             LegalHold.objects.select_related("placed_by", "lifted_by"), HoldSerializer
@@ -217,7 +217,7 @@ class HoldsView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
-        """Needs ``manage_privacy``. What it is on is neither erased nor removed until it is lifted."""
+        """Requires ``manage_privacy``. The data cannot be erased or pruned until the hold is released."""
         hold = place_hold(**self.body(NewHoldSerializer), by=self.caller)
         return Response(HoldSerializer(hold).data, status=201)
 
@@ -228,10 +228,14 @@ class LiftHoldView(Endpoint):
     required_scope = Scope.ADMIN
 
     @call(
-        "privacy", "Lift a legal hold", name="holds_lift", answer=HoldSerializer, scope=Scope.ADMIN
+        "privacy",
+        "Release a legal hold",
+        name="holds_lift",
+        answer=HoldSerializer,
+        scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Needs ``manage_privacy``. Twice is no harm."""
+        """Requires ``manage_privacy``. Idempotent."""
         return Response(HoldSerializer(lift_hold(pk, by=self.caller)).data)
 
 
@@ -240,12 +244,12 @@ class RetentionView(Endpoint):
 
     @call(
         "privacy",
-        "Read how long what is kept",
+        "List retention periods",
         name="retention_read",
         answer=RetentionListSerializer,
     )
     def get(self, request: Request) -> Response:
-        """Every class of data; for those with ``manage_privacy`` or ``view_whole_audit``."""
+        """Requires ``manage_privacy`` or ``view_whole_audit``."""
         require_sight(self.caller)
         rows = RetentionSerializer(retention_classes(), many=True).data
         return Response({"results": rows})
@@ -258,18 +262,21 @@ class RetentionClassView(Endpoint):
 
     @call(
         "privacy",
-        "Say how long a class of data is kept",
+        "Set a retention period",
         name="retention_set",
         body=NewRetentionSerializer,
         answer=RetentionSerializer,
         scope=Scope.ADMIN,
     )
     def put(self, request: Request, name: str) -> Response:
-        """Needs ``manage_privacy``. What is older is removed in the next night, but for what is held."""
+        """Requires ``manage_privacy``.
+
+        Older data is deleted the next night, unless it is under a legal hold.
+        """
         days = self.body(NewRetentionSerializer)["days"]
         return Response(RetentionSerializer(set_retention(name, days=days, by=self.caller)).data)
 
 
 def _erasures() -> Any:
-    people = ("requested_by", "confirmed_by")
-    return Erasure.objects.select_related(*people).defer("listing", "receipt")
+    user_fields = ("requested_by", "confirmed_by")
+    return Erasure.objects.select_related(*user_fields).defer("listing", "receipt")

@@ -1,4 +1,4 @@
-"""Projects."""
+"""REST API for projects."""
 
 from typing import Any
 
@@ -17,7 +17,7 @@ from catalog.models import TokenScope as Scope
 
 
 class ProjectSerializer(serializers.Serializer[Any]):
-    """What a team ships: software, models or both."""
+    """A product that a team ships: software, models or both."""
 
     id = serializers.IntegerField()
     slug = serializers.CharField()
@@ -26,12 +26,12 @@ class ProjectSerializer(serializers.Serializer[Any]):
     risk_tier = serializers.ChoiceField(RiskTier.choices)
     created_at = serializers.DateTimeField()
     archived_at = serializers.DateTimeField(
-        allow_null=True, help_text="Since when nothing new is built or put anywhere there."
+        allow_null=True, help_text="When the project was archived."
     )
 
 
 class NewProjectSerializer(StrictSerializer):
-    """A project to create; whoever creates it administers it."""
+    """A new project. The creator becomes its administrator."""
 
     slug = Text(max_length=63)
     name = Text(max_length=100)
@@ -40,7 +40,7 @@ class NewProjectSerializer(StrictSerializer):
 
 
 class ProjectChangesSerializer(StrictSerializer):
-    """What is to change; what is not named stays."""
+    """The fields to update. Omitted fields are unchanged."""
 
     name = Text(max_length=100, required=False)
     risk_tier = Choice(RiskTier.choices, required=False)
@@ -48,7 +48,7 @@ class ProjectChangesSerializer(StrictSerializer):
 
 
 class ProjectFilter(filters.FilterSet):
-    """Which projects."""
+    """Filters for the project list."""
 
     class Meta:
         model = Project
@@ -64,7 +64,7 @@ class ProjectsView(Endpoint):
 
     @call(
         "projects",
-        "List the projects you may see",
+        "List projects",
         name="projects_list",
         answer=ProjectSerializer(many=True),
     )
@@ -82,7 +82,7 @@ class ProjectsView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
-        """Needs the portal permission ``add_project``."""
+        """Requires the global permission ``add_project``."""
         project = create_project(**self.body(NewProjectSerializer), by=self.caller)
         return Response(ProjectSerializer(project).data, status=201)
 
@@ -92,21 +92,21 @@ class ProjectView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call("projects", "Read a project", name="projects_read", answer=ProjectSerializer)
+    @call("projects", "Get a project", name="projects_read", answer=ProjectSerializer)
     def get(self, request: Request, slug: str) -> Response:
-        """Answer 404 for what you may not see."""
+        """Returns 404 if you do not have access to the project."""
         return Response(ProjectSerializer(self.project(slug)).data)
 
     @call(
         "projects",
-        "Change a project",
+        "Update a project",
         name="projects_change",
         body=ProjectChangesSerializer,
         answer=ProjectSerializer,
         scope=Scope.ADMIN,
     )
     def patch(self, request: Request, slug: str) -> Response:
-        """Needs ``manage_project`` there."""
+        """Requires ``manage_project``."""
         project = self.project(slug)
         changed = change_project(project, **self.body(ProjectChangesSerializer), by=self.caller)
         return Response(ProjectSerializer(changed).data)

@@ -1,4 +1,4 @@
-"""Roles: named sets of permission verbs."""
+"""REST API for roles."""
 
 from typing import Any
 
@@ -17,7 +17,7 @@ from catalog.models import TokenScope as Scope
 
 
 class RoleSerializer(serializers.Serializer[Any]):
-    """A role; built-in ones never change."""
+    """A named set of permissions. Built-in roles cannot be changed."""
 
     id = serializers.IntegerField()
     slug = serializers.CharField()
@@ -28,7 +28,7 @@ class RoleSerializer(serializers.Serializer[Any]):
 
 
 class NewRoleSerializer(StrictSerializer):
-    """A role to create, with verbs such as ``view_project`` and ``approve_change``."""
+    """A new role, with permissions such as ``view_project`` and ``approve_change``."""
 
     slug = Text(max_length=63)
     title = Text(max_length=100)
@@ -37,7 +37,7 @@ class NewRoleSerializer(StrictSerializer):
 
 
 class RoleChangesSerializer(StrictSerializer):
-    """What is to change; what is not named stays."""
+    """The fields to update. Omitted fields are unchanged."""
 
     title = Text(max_length=100, required=False)
     permissions = serializers.ListField(child=Text(max_length=60), max_length=50, required=False)
@@ -45,7 +45,7 @@ class RoleChangesSerializer(StrictSerializer):
 
 
 class RoleFilter(filters.FilterSet):
-    """Which roles."""
+    """Filters for the role list."""
 
     class Meta:
         model = Role
@@ -59,7 +59,7 @@ class RolesView(Endpoint):
     filterset_class = RoleFilter
     required_scope = Scope.ADMIN
 
-    @call("roles", "List the roles", name="roles_list", answer=RoleSerializer(many=True))
+    @call("roles", "List roles", name="roles_list", answer=RoleSerializer(many=True))
     def get(self, request: Request) -> Response:
         """Roles are shared by all projects."""
         return self.listed(Role.objects.all(), RoleSerializer)
@@ -74,7 +74,7 @@ class RolesView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
-        """Needs the portal permission ``manage_people``."""
+        """Requires the global permission ``manage_people``."""
         role = create_role(**self.body(NewRoleSerializer), by=self.caller)
         return Response(RoleSerializer(role).data, status=201)
 
@@ -84,21 +84,24 @@ class RoleView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call("roles", "Read a role", name="roles_read", answer=RoleSerializer)
+    @call("roles", "Get a role", name="roles_read", answer=RoleSerializer)
     def get(self, request: Request, slug: str) -> Response:
-        """With its verbs."""
+        """Includes the role's permissions."""
         return Response(RoleSerializer(_role(slug)).data)
 
     @call(
         "roles",
-        "Change a role",
+        "Update a role",
         name="roles_change",
         body=RoleChangesSerializer,
         answer=RoleSerializer,
         scope=Scope.ADMIN,
     )
     def patch(self, request: Request, slug: str) -> Response:
-        """Needs the portal permission ``manage_people``; holds at once for everybody who has the role."""
+        """Requires the global permission ``manage_people``.
+
+        Applies immediately to all users with the role.
+        """
         role = _role(slug)
         changed = change_role(role, **self.body(RoleChangesSerializer), by=self.caller)
         return Response(RoleSerializer(changed).data)

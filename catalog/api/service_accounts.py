@@ -1,4 +1,4 @@
-"""Machines that may act in a project."""
+"""REST API for service accounts."""
 
 from typing import Any
 
@@ -18,7 +18,7 @@ from catalog.models import TokenScope as Scope
 
 
 class ServiceAccountSerializer(serializers.Serializer[Any]):
-    """A service account; what it may do there is decided by its roles."""
+    """A non-human account. Its roles determine its permissions."""
 
     username = serializers.CharField(source="user.username")
     project = serializers.CharField(source="project.slug")
@@ -28,14 +28,14 @@ class ServiceAccountSerializer(serializers.Serializer[Any]):
 
 
 class NewServiceAccountSerializer(StrictSerializer):
-    """A service account to create; the user name is a slug."""
+    """A new service account. The username must be a slug."""
 
     username = Text(max_length=63)
     description = Text(max_length=300, required=False, allow_blank=True)
 
 
 class ServiceAccountFilter(filters.FilterSet):
-    """Which service accounts."""
+    """Filters for the service account list."""
 
     username = filters.CharFilter("user__username")
     is_active = filters.BooleanFilter("user__is_active")
@@ -69,7 +69,10 @@ class ServiceAccountsView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str) -> Response:
-        """Needs ``manage_service_accounts`` there. It may do nothing until it gets a role."""
+        """Requires ``manage_service_accounts``.
+
+        The account has no permissions until it is assigned a role.
+        """
         project = self.project(slug)
         fields = self.body(NewServiceAccountSerializer)
         account = create_service_account(project, **fields, by=self.caller)
@@ -81,12 +84,12 @@ class ServiceAccountView(Endpoint):
 
     @call(
         "service accounts",
-        "Read a service account",
+        "Get a service account",
         name="service_accounts_read",
         answer=ServiceAccountSerializer,
     )
     def get(self, request: Request, username: str) -> Response:
-        """Answer 404 for one of a project you may not see."""
+        """Returns 404 if you do not have access to the account's project."""
         return Response(ServiceAccountSerializer(visible_account(username, self.caller)).data)
 
 
@@ -97,28 +100,28 @@ class DeactivateServiceAccountView(Endpoint):
 
     @call(
         "service accounts",
-        "Deactivate a service account for good",
+        "Deactivate a service account",
         name="service_accounts_deactivate",
         body=EndSerializer,
         answer=ServiceAccountSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, username: str) -> Response:
-        """Needs ``manage_service_accounts`` in its project. Its tokens are revoked.
+        """Requires ``manage_service_accounts``.
 
-        What it set in motion and has not begun is stopped, unless ``under_way`` is ``go_on``.
+        Deactivation is permanent and revokes the account's tokens.
+
+        Pending work that the account started is stopped, unless ``under_way`` is ``go_on``.
         """
         account = visible_account(username, self.caller)
-        going_on = may_go_on(self.body(EndSerializer))
-        account = deactivate_service_account(account, may_go_on=going_on, by=self.caller)
+        keep_pending_work = may_go_on(self.body(EndSerializer))
+        account = deactivate_service_account(
+            account, keep_pending_work=keep_pending_work, by=self.caller
+        )
         return Response(ServiceAccountSerializer(account).data)
 
 
 def visible_account(username: str, caller: User) -> ServiceAccount:
-    """Return the service account of that name.
-
-    Raises:
-        NotFound: there is none, or the caller may not see its project.
-    """
+    """Return the service account, or raise ``NotFound`` if it does not exist or is not visible."""
     visible = ServiceAccount.objects.visible_to(caller).select_related("user", "project")
     return one(visible.filter(user__username=username), f"no service account {username!r:.80}")

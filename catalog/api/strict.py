@@ -1,4 +1,4 @@
-"""Serializers that take nothing they do not know, and no number for a text."""
+"""Serializers and fields that reject unknown fields and do not coerce types."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -10,32 +10,28 @@ LARGEST_ID: Final = 2**63 - 1
 
 
 class StrictSerializer(serializers.Serializer[Any]):
-    """Refuses fields it does not know, with a sentence that names the field."""
+    """Rejects unknown fields with an error that names them."""
 
     def to_internal_value(self, data: Any) -> Any:
-        """Return the checked values.
-
-        Raises:
-            ValidationError: per field, the unknown ones among them.
-        """
-        unknown = {**self._unknown(data), **self._several(data)}
+        """Return the validated values, or raise ``ValidationError`` for invalid and unknown fields."""
+        extra_errors = {**self._unknown(data), **self._several(data)}
         try:
             values = super().to_internal_value(data)
         except serializers.ValidationError as error:
             detail = error.detail
             if isinstance(detail, dict):
-                raise serializers.ValidationError({**unknown, **detail}) from error
+                raise serializers.ValidationError({**extra_errors, **detail}) from error
             raise
-        if unknown:
-            raise serializers.ValidationError(unknown)
+        if extra_errors:
+            raise serializers.ValidationError(extra_errors)
         return values
 
     def _several(self, data: Any) -> dict[str, list[str]]:
-        """Return what to say of files of which all but the last would be dropped."""
+        """Return errors for file fields that were sent more than once. DRF would keep only the last file."""
         if not isinstance(data, MultiValueDict):
             return {}
         return {
-            name: [f"{name} is there {len(data.getlist(name))} times; it takes one file."]
+            name: [f"{name} accepts one file, but {len(data.getlist(name))} were sent."]
             for name, field in self.fields.items()
             if isinstance(field, serializers.FileField) and len(data.getlist(name)) > 1
         }
@@ -43,55 +39,57 @@ class StrictSerializer(serializers.Serializer[Any]):
     def _unknown(self, data: Any) -> dict[str, list[str]]:
         if not isinstance(data, Mapping):
             return {}
-        known = [name for name, field in self.fields.items() if not field.read_only]
-        listed = ", ".join(known) or "none"
+        writable = [name for name, field in self.fields.items() if not field.read_only]
+        field_list = ", ".join(writable) or "none"
         return {
-            str(name): [f"There is no field {name!r:.80} here; the fields are: {listed}."]
+            str(name): [f"Unknown field {name!r:.80}. Valid fields: {field_list}."]
             for name in data
-            if name not in known
+            if name not in writable
         }
 
 
 class Text(serializers.CharField):
-    """A text; a number or a truth value is none."""
+    """A string field that rejects numbers and booleans."""
 
     def to_internal_value(self, data: Any) -> str:
-        """Return the text."""
+        """Validate that the value is a string."""
         if not isinstance(data, str):
             self.fail("invalid")
         return super().to_internal_value(data)
 
 
 class Whole(serializers.IntegerField):
-    """A whole number of JSON; "12", 12.0 and true are none. Names an id unless told otherwise."""
+    """An integer field that rejects "12", 12.0 and true. The default range is that of an ID."""
 
     def __init__(self, *, min_value: int = 1, max_value: int = LARGEST_ID, **options: Any) -> None:
         super().__init__(min_value=min_value, max_value=max_value, **options)
 
     def to_internal_value(self, data: Any) -> int:
-        """Return the number."""
+        """Validate that the value is a JSON integer."""
         if not isinstance(data, int) or isinstance(data, bool):
             self.fail("invalid")
         return int(super().to_internal_value(data))
 
 
 class Choice(serializers.ChoiceField):
-    """One of several words; the refusal lists them."""
+    """A choice field whose error message lists the valid choices."""
 
     def __init__(self, choices: Any, **options: Any) -> None:
         super().__init__(choices, **options)
-        words = ", ".join(str(word) for word in self.choices)
-        self.error_messages["invalid_choice"] = f"{{input!r:.80}} is none of: {words}."
+        choice_list = ", ".join(str(choice) for choice in self.choices)
+        self.error_messages["invalid_choice"] = (
+            f"{{input!r:.80}} is not a valid choice. Choose from: {choice_list}."
+        )
 
     def to_internal_value(self, data: Any) -> Any:
-        """Return the word."""
+        """Validate that the value is one of the choices."""
         if not isinstance(data, str):
             self.fail("invalid_choice", input=data)
         return super().to_internal_value(data)
 
 
 class Names(serializers.ListField):
-    """What related things are called, for reading; prefetch them."""
+    """A read-only list of one attribute of related objects. Prefetch the relation."""
 
     child = serializers.CharField()
 
@@ -100,15 +98,15 @@ class Names(serializers.ListField):
         self.attribute = of
 
     def to_representation(self, data: Any) -> list[str]:
-        """Return the names."""
-        return [str(getattr(thing, self.attribute)) for thing in data.all()]
+        """Return the attribute of each related object."""
+        return [str(getattr(instance, self.attribute)) for instance in data.all()]
 
 
 class Moment(serializers.DateTimeField):
-    """A time in ISO 8601, read as UTC when it names no zone."""
+    """An ISO 8601 timestamp. Without a time zone, it is interpreted as UTC."""
 
     def to_internal_value(self, value: Any) -> Any:
-        """Return the time, aware."""
+        """Return an aware datetime."""
         if not isinstance(value, str):
             self.fail("invalid", format="YYYY-MM-DDThh:mm:ssZ")
         return super().to_internal_value(value)

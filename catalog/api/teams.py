@@ -1,4 +1,4 @@
-"""Teams: people who get roles together."""
+"""REST API for teams."""
 
 from typing import Any
 
@@ -19,7 +19,7 @@ from catalog.models import TokenScope as Scope
 
 
 class TeamSerializer(serializers.Serializer[Any]):
-    """A team and who is in it, by user name."""
+    """A team and the usernames of its members."""
 
     id = serializers.IntegerField()
     slug = serializers.CharField()
@@ -28,20 +28,20 @@ class TeamSerializer(serializers.Serializer[Any]):
 
 
 class NewTeamSerializer(StrictSerializer):
-    """A team to create, without members."""
+    """A new, empty team."""
 
     slug = Text(max_length=63)
     name = Text(max_length=100)
 
 
 class NewTeamMemberSerializer(StrictSerializer):
-    """A person, by user name."""
+    """The username of the user to add."""
 
     user = Text(max_length=150)
 
 
 class TeamFilter(filters.FilterSet):
-    """Which teams."""
+    """Filters for the team list."""
 
     class Meta:
         model = Team
@@ -55,9 +55,9 @@ class TeamsView(Endpoint):
     filterset_class = TeamFilter
     required_scope = Scope.ADMIN
 
-    @call("teams", "List the teams", name="teams_list", answer=TeamSerializer(many=True))
+    @call("teams", "List teams", name="teams_list", answer=TeamSerializer(many=True))
     def get(self, request: Request) -> Response:
-        """Teams are shared by all projects, so everybody sees them."""
+        """Teams are shared by all projects and visible to all users."""
         return self.listed(Team.objects.prefetch_related("members"), TeamSerializer)
 
     @call(
@@ -70,7 +70,7 @@ class TeamsView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
-        """Needs the portal permission ``manage_people``."""
+        """Requires the global permission ``manage_people``."""
         team = create_team(**self.body(NewTeamSerializer), by=self.caller)
         return Response(TeamSerializer(team).data, status=201)
 
@@ -78,9 +78,9 @@ class TeamsView(Endpoint):
 class TeamView(Endpoint):
     """``teams/{slug}/``."""
 
-    @call("teams", "Read a team", name="teams_read", answer=TeamSerializer)
+    @call("teams", "Get a team", name="teams_read", answer=TeamSerializer)
     def get(self, request: Request, slug: str) -> Response:
-        """With its members."""
+        """Includes the team's members."""
         return Response(TeamSerializer(_team(slug)).data)
 
 
@@ -91,19 +91,19 @@ class TeamMembersView(Endpoint):
 
     @call(
         "teams",
-        "Add a person to a team",
+        "Add a user to a team",
         name="teams_add_member",
         body=NewTeamMemberSerializer,
         answer=TeamSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str) -> Response:
-        """Needs the portal permission ``manage_people``. They get the team's roles at once."""
+        """Requires the global permission ``manage_people``. The user gets the team's roles immediately."""
         team = _team(slug)
         username = self.body(NewTeamMemberSerializer)["user"]
         person = User.objects.filter(username=username).first()
         if person is None:
-            raise InvalidInput.of("user", f"There is no user {username!r:.80}.")
+            raise InvalidInput.of("user", f"No user is named {username!r:.80}.")
         return Response(TeamSerializer(add_team_member(team, person, by=self.caller)).data)
 
 
@@ -114,13 +114,13 @@ class TeamMemberView(Endpoint):
 
     @call(
         "teams",
-        "Take a person out of a team",
+        "Remove a user from a team",
         name="teams_remove_member",
         status=204,
         scope=Scope.ADMIN,
     )
     def delete(self, request: Request, slug: str, username: str) -> Response:
-        """Needs the portal permission ``manage_people``. The team's roles are theirs no longer."""
+        """Requires the global permission ``manage_people``. The user loses the team's roles immediately."""
         person = one(User.objects.filter(username=username), f"no user {username!r:.80}")
         remove_team_member(_team(slug), person, by=self.caller)
         return Response(status=204)

@@ -1,4 +1,4 @@
-"""Tokens: issued once, shown once, revoked at any time."""
+"""REST API for API tokens."""
 
 from typing import Any
 
@@ -27,12 +27,12 @@ from catalog.under_way import Cause
 
 
 class TokenSerializer(serializers.Serializer[Any]):
-    """A token, but for the token itself."""
+    """A token's metadata, without its value."""
 
     id = serializers.IntegerField()
     account = serializers.CharField(source="user.username")
     name = serializers.CharField()
-    prefix = serializers.CharField(help_text="Its first characters, to know it by.")
+    prefix = serializers.CharField(help_text="The token's first characters, for identification.")
     scopes = serializers.ListField(child=serializers.ChoiceField(Scope.choices))
     created_at = serializers.DateTimeField()
     expires_at = serializers.DateTimeField()
@@ -41,23 +41,23 @@ class TokenSerializer(serializers.Serializer[Any]):
 
 
 class IssuedTokenSerializer(TokenSerializer):
-    """A new token with the token itself: the only time anybody sees it."""
+    """A new token with its value, which is returned only once."""
 
     token = serializers.CharField(
-        allow_null=True, help_text="Null when an idempotent call is answered again."
+        allow_null=True, help_text="Null when the response is replayed for an idempotency key."
     )
 
 
 class TokenInFullSerializer(TokenSerializer):
-    """A token with what it set in motion."""
+    """A token with the unfinished work that it started."""
 
     under_way = UnderWaySerializer(
-        many=True, help_text="What it set in motion and has not come to its end."
+        many=True, help_text="Unfinished work that was started with this token."
     )
 
 
 class NewTokenSerializer(StrictSerializer):
-    """A token to issue. Scopes only narrow what the account's roles allow."""
+    """A token to issue. Scopes only restrict what the account's roles allow."""
 
     name = Text(max_length=100)
     scopes = serializers.ListField(child=Choice(Scope.choices), max_length=len(Scope.choices))
@@ -65,7 +65,7 @@ class NewTokenSerializer(StrictSerializer):
 
 
 class TokenFilter(filters.FilterSet):
-    """Which tokens."""
+    """Filters for the token list."""
 
     usable = filters.BooleanFilter(method="only_usable")
 
@@ -73,36 +73,36 @@ class TokenFilter(filters.FilterSet):
         self,
         queryset: QuerySet[ApiToken],
         name: str,
-        value: bool,  # noqa: FBT001 -- django-filter's form
+        value: bool,  # noqa: FBT001 -- django-filter's signature
     ) -> QuerySet[ApiToken]:
-        """Return those that open something now, or those that do not."""
-        good = ApiToken.objects.usable().values("pk")
-        return queryset.filter(pk__in=good) if value else queryset.exclude(pk__in=good)
+        """Filter by whether the token is currently usable."""
+        usable = ApiToken.objects.usable().values("pk")
+        return queryset.filter(pk__in=usable) if value else queryset.exclude(pk__in=usable)
 
 
 class Tokens(Endpoint):
-    """The tokens of one account."""
+    """Base view for listing and issuing one account's tokens."""
 
     queryset = ApiToken.objects.none()
     filterset_class = TokenFilter
     required_scope = Scope.ADMIN
 
     def page(self, account: User) -> Response:
-        """Answer with a page of its tokens."""
+        """Return a page of the account's tokens."""
         return self.listed(
             ApiToken.objects.filter(user=account).select_related("user"), TokenSerializer
         )
 
     def issue(self, account: User) -> Response:
-        """Issue one; the kept answer of an idempotent call does not hold it."""
+        """Issue a token. The response stored for idempotent replays omits its value."""
         fields = self.body(NewTokenSerializer)
-        used = self.request.auth
-        within = used.scopes if isinstance(used, ApiToken) else None
-        token, plain = issue_token(account, **fields, within=within, by=self.caller)
-        shown = dict(TokenSerializer(token).data)
-        response = Response(shown | {"token": plain}, status=201)
+        current_token = self.request.auth
+        caller_scopes = current_token.scopes if isinstance(current_token, ApiToken) else None
+        token, plaintext = issue_token(account, **fields, within=caller_scopes, by=self.caller)
+        data = dict(TokenSerializer(token).data)
+        response = Response(data | {"token": plaintext}, status=201)
         response["Cache-Control"] = "no-store"
-        response.kept_instead = shown | {"token": None}  # type: ignore[attr-defined]  # read by the idempotency middleware
+        response.kept_instead = data | {"token": None}  # type: ignore[attr-defined]  # read by the idempotency middleware
         return response
 
 
@@ -116,7 +116,7 @@ class AccountTokensView(Tokens):
         answer=TokenSerializer(many=True),
     )
     def get(self, request: Request, username: str) -> Response:
-        """Revoked and expired ones too."""
+        """Includes revoked and expired tokens."""
         return self.page(visible_account(username, self.caller).user)
 
     @call(
@@ -129,7 +129,7 @@ class AccountTokensView(Tokens):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, username: str) -> Response:
-        """Needs ``manage_service_accounts`` in its project. The token is shown in this answer only."""
+        """Requires ``manage_service_accounts``. The token's value is returned only in this response."""
         return self.issue(visible_account(username, self.caller).user)
 
 
@@ -138,12 +138,12 @@ class MyTokensView(Tokens):
 
     @call("tokens", "List your tokens", name="my_tokens_list", answer=TokenSerializer(many=True))
     def get(self, request: Request) -> Response:
-        """Revoked and expired ones too."""
+        """Includes revoked and expired tokens."""
         return self.page(self.caller)
 
     @call(
         "tokens",
-        "Issue a token for yourself",
+        "Issue a personal token",
         name="my_tokens_issue",
         body=NewTokenSerializer,
         answer=IssuedTokenSerializer,
@@ -151,19 +151,22 @@ class MyTokensView(Tokens):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
-        """A token cannot issue one that opens more than itself. It is shown in this answer only."""
+        """The new token cannot have more scopes than the current one. Its value is returned only once."""
         return self.issue(self.caller)
 
 
 class TokenView(Endpoint):
     """``tokens/{id}/``."""
 
-    @call("tokens", "Read a token", name="tokens_read", answer=TokenInFullSerializer)
+    @call("tokens", "Get a token", name="tokens_read", answer=TokenInFullSerializer)
     def get(self, request: Request, pk: int) -> Response:
-        """With what it set in motion. ``audit/events/?token=`` lists what it did."""
+        """Includes the unfinished work that the token started.
+
+        ``audit/events/?token=`` lists its activity.
+        """
         token = one(_visible(self.caller).filter(pk=pk), f"no token {pk}")
-        going = shown_under_way(Cause(token.user, token), self.caller)
-        return Response(TokenSerializer(token).data | {"under_way": going})
+        work = shown_under_way(Cause(token.user, token), self.caller)
+        return Response(TokenSerializer(token).data | {"under_way": work})
 
 
 class RevokeTokenView(Endpoint):
@@ -180,15 +183,17 @@ class RevokeTokenView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """One's own, or of a service account one manages. Twice is no harm.
+        """Revokes your own token or one of a service account that you manage. Idempotent.
 
-        What the token set in motion and has not begun is stopped; ``under_way: "go_on"`` leaves it alone,
-        such as when a pipeline gets its next token.
+        Pending work that the token started is stopped. To keep it, for example when rotating a
+        pipeline's token, send ``under_way: "go_on"``.
         """
         token = one(_visible(self.caller).filter(pk=pk), f"no token {pk}")
-        going_on = may_go_on(self.body(EndSerializer))
+        keep_pending_work = may_go_on(self.body(EndSerializer))
         return Response(
-            TokenSerializer(revoke_token(token, may_go_on=going_on, by=self.caller)).data
+            TokenSerializer(
+                revoke_token(token, keep_pending_work=keep_pending_work, by=self.caller)
+            ).data
         )
 
 
@@ -196,5 +201,5 @@ def _visible(caller: User) -> QuerySet[ApiToken]:
     tokens = ApiToken.objects.select_related("user")
     if administers(caller):
         return tokens
-    machines = ServiceAccount.objects.visible_to(caller).values("user_id")
-    return tokens.filter(Q(user=caller) | Q(user__in=machines))
+    service_accounts = ServiceAccount.objects.visible_to(caller).values("user_id")
+    return tokens.filter(Q(user=caller) | Q(user__in=service_accounts))

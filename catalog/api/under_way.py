@@ -1,4 +1,4 @@
-"""What accounts and tokens set in motion, and what becomes of it when they end."""
+"""Serializers for the unfinished work of a token or account that is being revoked."""
 
 from typing import Any, Final
 
@@ -13,26 +13,26 @@ GO_ON: Final = "go_on"
 
 
 class EndSerializer(StrictSerializer):
-    """What becomes of what was set in motion and has not begun; it is stopped unless told otherwise."""
+    """Whether to stop pending work (`stop`, the default) or let it continue (`go_on`)."""
 
     under_way = Choice((STOP, GO_ON), required=False)
 
 
 class UnderWaySerializer(serializers.Serializer[Any]):
-    """One thing that has not come to its end."""
+    """An unfinished piece of work, such as an open change request."""
 
-    name = serializers.CharField(help_text="Such as `CR-12`.")
-    what = serializers.CharField(help_text="What it does and how it stands.")
+    name = serializers.CharField(help_text="For example `CR-12`.")
+    what = serializers.CharField(help_text="A description of the work and its status.")
     has_begun = serializers.BooleanField(
-        help_text="It is being done already, so that no revocation stops it."
+        help_text="Whether the work is already running, so that a revocation does not stop it."
     )
 
 
 def may_go_on(fields: dict[str, Any]) -> bool:
-    """Return what the checked body of a revocation says."""
+    """Return whether the validated request body asks to keep pending work."""
     return bool(fields.get("under_way") == GO_ON)
 
 
-def shown_under_way(cause: Cause, caller: User) -> Any:
-    """Return what is under way and the caller may see."""
-    return UnderWaySerializer(visible_to(caller, under_way(cause)), many=True).data
+def shown_under_way(initiator: Cause, caller: User) -> Any:
+    """Serialize the initiator's unfinished work that the caller can see."""
+    return UnderWaySerializer(visible_to(caller, under_way(initiator)), many=True).data

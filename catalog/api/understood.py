@@ -1,4 +1,7 @@
-"""A time without a zone is UTC here, and the answer says so: whoever wrote it may have meant another."""
+"""Timestamps without a time zone are read as UTC.
+
+Responses report this, in case the client meant otherwise.
+"""
 
 from collections.abc import Mapping
 from datetime import UTC, datetime
@@ -11,28 +14,28 @@ from rest_framework import serializers
 from rest_framework.response import Response
 
 UNDERSTOOD: Final = "understood"
-"""The member of an answer: what was taken for each such time."""
+"""The response field that lists how each naive timestamp was interpreted."""
 
 
 def times_without_zone(serializer: serializers.Serializer[Any], data: Any) -> dict[str, datetime]:
-    """Return the checked body's times that name no zone, as they were understood."""
-    found = {}
+    """Return the naive timestamps in a validated body, interpreted as UTC."""
+    timestamps = {}
     for name, field in serializer.fields.items():
-        said = data.get(name)
-        if isinstance(field, serializers.DateTimeField) and isinstance(said, str):
-            at = parse_datetime(said.strip())
-            if at is not None and at.tzinfo is None:
-                found[name] = at.replace(tzinfo=UTC)
-    return found
+        value = data.get(name)
+        if isinstance(field, serializers.DateTimeField) and isinstance(value, str):
+            parsed = parse_datetime(value.strip())
+            if parsed is not None and parsed.tzinfo is None:
+                timestamps[name] = parsed.replace(tzinfo=UTC)
+    return timestamps
 
 
-def say(response: HttpResponse, understood: Mapping[str, datetime]) -> None:
-    """Put it into a good answer that is an object."""
-    if not understood or response.status_code >= 300:  # noqa: PLR2004 -- everything that went well
+def say(response: HttpResponse, timestamps: Mapping[str, datetime]) -> None:
+    """Add the interpreted timestamps to a successful response whose body is a JSON object."""
+    if not timestamps or response.status_code >= 300:  # noqa: PLR2004 -- not a success status
         return
     if isinstance(response, Response):
         if isinstance(response.data, dict):
-            response.data = {**response.data, UNDERSTOOD: understood}
-    elif response.content[:2] == b'{"':  # a document that the database has written
-        said = orjson.dumps({UNDERSTOOD: understood}, option=orjson.OPT_UTC_Z)
-        response.content = said[:-1] + b"," + response.content[1:]
+            response.data = {**response.data, UNDERSTOOD: timestamps}
+    elif response.content[:2] == b'{"':  # JSON serialized by the database
+        encoded = orjson.dumps({UNDERSTOOD: timestamps}, option=orjson.OPT_UTC_Z)
+        response.content = encoded[:-1] + b"," + response.content[1:]

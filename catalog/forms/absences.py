@@ -1,4 +1,4 @@
-"""What people type about absences."""
+"""Forms for absences and delegates."""
 
 from collections.abc import Iterable
 from typing import Any
@@ -11,23 +11,23 @@ from catalog.models import User, UserKind
 
 
 class AbsenceForm(forms.Form):
-    """From when until when."""
+    """The start and end of an absence."""
 
-    starts_at = MomentField(label="Away from")
-    ends_at = MomentField(label="Until", help_text="You need not say why.")
+    starts_at = MomentField(label="Start")
+    ends_at = MomentField(label="End", help_text="No reason is required.")
 
 
 class DeputyForm(forms.Form):
-    """Who has a role of somebody who is away."""
+    """Assigns a delegate for an absent user's role."""
 
-    role = forms.ChoiceField(label="Role of who is away")
-    person = PersonChoice(label="Deputy")
+    role = forms.ChoiceField(label="Role to delegate")
+    person = PersonChoice(label="Delegate")
 
     def __init__(self, data: Any = None, *, roles: Iterable[tuple[str, str]]) -> None:
         super().__init__(data, auto_id="id_deputy_%s")
         field = self.fields["role"]
         if isinstance(field, forms.ChoiceField):
             field.choices = list(roles)
-        deputy = self.fields["person"]
-        if isinstance(deputy, PersonChoice):
-            deputy.suggest(User.objects.filter(kind=UserKind.PERSON))
+        delegate_field = self.fields["person"]
+        if isinstance(delegate_field, PersonChoice):
+            delegate_field.suggest(User.objects.filter(kind=UserKind.PERSON))

@@ -1,6 +1,6 @@
-"""Fields that only count when something else of the form says so.
+"""Form fields that apply only for certain values of another field.
 
-Scripts hide them until then (gatehouse.js); without scripts their help texts say what they are for.
+gatehouse.js hides them otherwise. Without JavaScript, their help text explains when they apply.
 """
 
 from collections.abc import Iterable
@@ -11,13 +11,13 @@ from django import forms
 def belongs_to(
     field: forms.Field, choice: str, values: Iterable[str], *, is_needed: bool = False
 ) -> None:
-    """Let a field count only while the choice is one of the values.
+    """Show a field only while another field has one of the given values.
 
     Args:
-        field: of the same form.
-        choice: the name of the field in which one chooses.
-        values: of that choice.
-        is_needed: whether it must be filled in then; the action checks that.
+        field: the dependent field.
+        choice: the name of the controlling field in the same form.
+        values: the values for which the field applies.
+        is_needed: whether to mark the field as required then. The action enforces it.
     """
     field.widget.attrs["data-for"] = f"{choice}={' '.join(values)}"
     field.is_needed = is_needed  # type: ignore[attr-defined]  # for components/field.html

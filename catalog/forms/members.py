@@ -1,4 +1,4 @@
-"""What people type about members, machines and tokens."""
+"""Forms for memberships, service accounts and tokens."""
 
 from datetime import date, datetime, timedelta
 from typing import Any
@@ -23,24 +23,24 @@ VALID_FOR = [(7, "7 days"), (30, "30 days"), (90, "90 days"), (180, "180 days"),
 
 
 class GiveRoleForm(forms.Form):
-    """Who gets which role, where and until when."""
+    """Assigns a role to a user or team, optionally limited to environments or until a date."""
 
-    user = PersonChoice(label="Person or machine", required=False)
+    user = PersonChoice(label="User or service account", required=False)
     team = forms.ModelChoiceField(
-        Team.objects.all(), label="Or a team", required=False, empty_label="No team"
+        Team.objects.all(), label="Team", required=False, empty_label="No team"
     )
-    role = forms.ModelChoiceField(Role.objects.all(), label="Role", empty_label="Choose a role")
+    role = forms.ModelChoiceField(Role.objects.all(), label="Role", empty_label="Select a role")
     environments = forms.ModelMultipleChoiceField(
         Environment.objects.none(),
-        label="Only on",
+        label="Environments",
         required=False,
         widget=forms.CheckboxSelectMultiple,
-        help_text="None chosen means all of them, later ones too.",
+        help_text="Leave empty for all environments, including future ones.",
     )
     expires_at = DayField(
-        label="Last day",
+        label="Expiry date",
         required=False,
-        help_text="The role ends by itself after this day.",
+        help_text="The role expires at the end of this day.",
     )
 
     def __init__(self, project: Project, *args: Any, **options: Any) -> None:
@@ -54,37 +54,37 @@ class GiveRoleForm(forms.Form):
         user = self.fields["user"]
         if isinstance(user, PersonChoice):
             user.suggest(self.accounts)
-        for name in ("user", "team"):  # one of the two is needed, so neither is called optional
+        for name in ("user", "team"):  # one of the two is required, so neither is labeled optional
             self.fields[name].is_needed = True  # type: ignore[attr-defined]  # for components/field.html
 
     def clean_user(self) -> User | None:
-        """Return the account, if one was named."""
-        typed = self.cleaned_data["user"]
-        if not typed:
+        """Return the selected account, if any."""
+        username = self.cleaned_data["user"]
+        if not username:
             return None
-        found = self.accounts.filter(username=typed).first()
-        if found is None:
+        account = self.accounts.filter(username=username).first()
+        if account is None:
             raise forms.ValidationError(
-                "There is no person, and no machine of this project, of that user name."
+                "No user or service account of this project has this username."
             )
-        return found
+        return account
 
     def clean_expires_at(self) -> datetime | None:
-        """Return the end of that day."""
+        """Return the end of the selected day."""
         day: date | None = self.cleaned_data["expires_at"]
         return end_of(day) if day else None
 
 
 class NewServiceAccountForm(forms.Form):
-    """A new machine."""
+    """A new service account."""
 
     username = forms.CharField(
-        label="User name",
+        label="Username",
         max_length=63,
-        help_text="Lower-case letters, digits and hyphens; no other account has it. It stays.",
+        help_text="Unique. Use lowercase letters, digits and hyphens. Cannot be changed later.",
     )
     description = forms.CharField(
-        label="What it does",
+        label="Description",
         max_length=300,
         required=False,
         widget=forms.Textarea(attrs={"rows": 2}),
@@ -94,23 +94,25 @@ class NewServiceAccountForm(forms.Form):
 class NewTokenForm(forms.Form):
     """A new token."""
 
-    name = forms.CharField(label="What it is for", max_length=100)
+    name = forms.CharField(label="Token name", max_length=100)
     scopes = forms.MultipleChoiceField(
-        label="It opens, at most",
+        label="Scopes",
         choices=TokenScope.choices,
         widget=forms.CheckboxSelectMultiple,
-        help_text="Roles decide what its account may do; scopes only narrow that.",
+        help_text="Scopes only restrict what the account's roles allow.",
     )
-    days = forms.TypedChoiceField(label="Valid for", choices=VALID_FOR, coerce=int, initial=90)
+    days = forms.TypedChoiceField(label="Expires in", choices=VALID_FOR, coerce=int, initial=90)
 
     def __init__(self, account: User, *args: Any, **options: Any) -> None:
         super().__init__(*args, **options)
         scopes = self.fields["scopes"]
         if isinstance(scopes, forms.MultipleChoiceField) and not account.is_person:
-            scopes.choices = [one for one in TokenScope.choices if one[0] != TokenScope.APPROVE]
+            scopes.choices = [
+                choice for choice in TokenScope.choices if choice[0] != TokenScope.APPROVE
+            ]
 
     def clean(self) -> dict[str, Any]:
-        """Add the moment at which it ends."""
+        """Convert the lifetime to ``expires_at``."""
         fields = super().clean() or self.cleaned_data
         if days := fields.pop("days", None):
             fields["expires_at"] = timezone.now() + timedelta(days=days)

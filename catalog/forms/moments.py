@@ -1,4 +1,4 @@
-"""A moment in a form: typed in the zone that stands beside it, and nothing guessed when the clocks change."""
+"""A date and time field that uses the displayed time zone and handles daylight saving transitions."""
 
 from datetime import UTC, datetime
 from typing import Any, Final, NamedTuple
@@ -13,36 +13,36 @@ from django.utils.safestring import SafeString
 from catalog.zones import short_name, zone_named
 
 ZONE: Final = "{}_zone"
-"""The hidden field with the zone in which the control was shown."""
+"""Name pattern of the hidden field with the time zone in which the input was rendered."""
 
 WHICH: Final = "{}_which"
-"""The field that tells two equal times apart; it is there only when somebody typed one that comes twice."""
+"""Name pattern of the field that disambiguates a repeated local time. Rendered only when needed."""
 
 _UNREADABLE: Final = "Enter a valid date/time."
 
 FIRST, SECOND = "0", "1"
-"""As ``datetime.fold`` has it."""
+"""The values of ``datetime.fold``."""
 
 
 class Typed(NamedTuple):
-    """What a form holds for one moment."""
+    """The submitted values of one date and time input."""
 
     text: str
     zone: str = ""
-    """Empty when no control of ours sent it: addresses and programs mean UTC."""
+    """Empty if the value came from a URL or a script, in which case it is UTC."""
     which: str = ""
 
     @property
     def at(self) -> datetime | None:
-        """The date and time that the text says; None when it says none."""
+        """The parsed date and time, or None if the text is invalid."""
         try:
             return parse_datetime(self.text.strip())
-        except ValueError:  # of the right form, such as the 31st of February
+        except ValueError:  # well formed but invalid, such as February 31
             return None
 
     @property
     def both(self) -> tuple[datetime, datetime] | None:
-        """The two moments at which the clocks there show this; None when there is one, or none."""
+        """Both instants of an ambiguous local time, or None if the time is not ambiguous."""
         at, zone = self.at, zone_named(self.zone)
         if at is None or zone is None or at.tzinfo is not None:
             return None
@@ -51,81 +51,81 @@ class Typed(NamedTuple):
 
 
 class MomentInput(forms.DateTimeInput):
-    """The browser's own control for a moment, with the zone beside it in which it is read."""
+    """A ``datetime-local`` input, labeled with its time zone."""
 
     input_type = "datetime-local"
 
     def value_from_datadict(self, data: Any, files: Any, name: str) -> Typed:
-        """Return what was typed, where, and which of two."""
+        """Return the entered text, its time zone and the selected occurrence."""
         keys = (name, ZONE.format(name), WHICH.format(name))
         return Typed(*(str(data.get(key) or "") for key in keys))
 
     def render(self, name: str, value: Any, attrs: Any = None, renderer: Any = None) -> SafeString:
-        """Draw the control, and below it the choice between two equal times where somebody typed one."""
-        shown = _shown(value)
+        """Render the input and, for an ambiguous time, a select for the occurrence."""
+        display = _shown(value)
         return format_html(
             '<span class="gh-moment">{}<span class="gh-quiet">{}</span></span>{}{}',
-            super().render(name, shown.text, attrs, renderer),
-            _place(shown.zone),
-            forms.HiddenInput().render(ZONE.format(name), shown.zone),
-            _choice(name, shown),
+            super().render(name, display.text, attrs, renderer),
+            _place(display.zone),
+            forms.HiddenInput().render(ZONE.format(name), display.zone),
+            _choice(name, display),
         )
 
 
 class MomentField(forms.Field):
-    """A moment, returned as UTC."""
+    """A date and time field that returns UTC."""
 
     widget = MomentInput
 
     def clean(self, value: Any) -> datetime | None:
-        """Return the moment that was typed, if one was.
+        """Return the entered time in UTC, or None if the field is empty.
 
         Raises:
-            ValidationError: it is none; the clocks skip it; or it comes twice and nobody said which.
+            ValidationError: the time is invalid, is skipped by daylight saving, or is ambiguous.
         """
-        typed: Typed = value
-        if not typed.text.strip():
+        submitted: Typed = value
+        if not submitted.text.strip():
             super().clean("")
             return None
-        at = typed.at
+        at = submitted.at
         if at is None:
             raise forms.ValidationError(_UNREADABLE)
         try:
-            return (at if at.tzinfo else _placed(at, typed)).astimezone(UTC)
+            return (at if at.tzinfo else _placed(at, submitted)).astimezone(UTC)
         except OverflowError:
             raise forms.ValidationError(_UNREADABLE) from None
 
 
-def _placed(at: datetime, typed: Typed) -> datetime:
-    """Return the moment at which the clocks there show this."""
-    zone = zone_named(typed.zone) if typed.zone else ZoneInfo("UTC")
+def _placed(at: datetime, submitted: Typed) -> datetime:
+    """Attach the submitted time zone to a naive datetime."""
+    zone = zone_named(submitted.zone) if submitted.zone else ZoneInfo("UTC")
     if zone is None:
-        raise forms.ValidationError("There is no such time zone. Reload the page.")
-    there = at.replace(tzinfo=zone, fold=typed.which == SECOND)
-    when = f"{at:%H:%M} on {at.day} {at:%b %Y} in {_place(typed.zone)}"
-    if not _is(there):
+        raise forms.ValidationError("Unknown time zone. Reload the page.")
+    local = at.replace(tzinfo=zone, fold=submitted.which == SECOND)
+    description = f"{at:%H:%M} on {at.day} {at:%b %Y} in {_place(submitted.zone)}"
+    if not _is(local):
         raise forms.ValidationError(
-            f"There is no {when}: the clocks go forward over it. Choose another time."
+            f"{description} does not exist because the clocks go forward. Choose another time."
         )
-    if typed.both and typed.which not in {FIRST, SECOND}:
+    if submitted.both and submitted.which not in {FIRST, SECOND}:
         raise forms.ValidationError(
-            f"There are two {when}: the clocks go back. Say which one you mean."
+            f"{description} occurs twice because the clocks go back. Select the one you mean."
         )
-    return there
+    return local
 
 
-def _is(there: datetime) -> bool:
-    """Return whether clocks ever show it: they skip an hour when they go forward.
+def _is(local: datetime) -> bool:
+    """Return whether the local time exists. Clocks skip an hour when daylight saving starts.
 
     Raises:
-        OverflowError: it is of the first or the last day that there are.
+        OverflowError: the date is at the limit of ``datetime``'s range.
     """
-    again = there.astimezone(UTC).astimezone(there.tzinfo)
-    return again.replace(tzinfo=None) == there.replace(tzinfo=None)
+    round_trip = local.astimezone(UTC).astimezone(local.tzinfo)
+    return round_trip.replace(tzinfo=None) == local.replace(tzinfo=None)
 
 
 def _shown(value: Any) -> Typed:
-    """Return what stands in the control: what was typed, as it was typed; a moment in the reader's zone."""
+    """Return the value to display: submitted text unchanged, or a datetime in the user's time zone."""
     zone = timezone.get_current_timezone()
     if isinstance(value, Typed):
         at = value.at
@@ -135,24 +135,24 @@ def _shown(value: Any) -> Typed:
     if not isinstance(value, datetime):
         return Typed("", str(zone))
     try:
-        there = value.astimezone(zone)
+        local = value.astimezone(zone)
     except OverflowError:
         return Typed(value.isoformat(), str(zone))
-    return Typed(f"{there:%Y-%m-%dT%H:%M}", str(zone), str(there.fold))
+    return Typed(f"{local:%Y-%m-%dT%H:%M}", str(zone), str(local.fold))
 
 
-def _choice(name: str, shown: Typed) -> SafeString | str:
-    if shown.both is None:
+def _choice(name: str, display: Typed) -> SafeString | str:
+    if display.both is None:
         return ""
-    first, second = shown.both
+    first, second = display.both
     label = f"Which {first:%H:%M}?"
     choices = [
         ("", label),
-        (FIRST, f"The first, {first:%H:%M} {short_name(first)}"),
-        (SECOND, f"The second, {second:%H:%M} {short_name(second)}"),
+        (FIRST, f"First: {first:%H:%M} {short_name(first)}"),
+        (SECOND, f"Second: {second:%H:%M} {short_name(second)}"),
     ]
-    chosen = forms.Select({"class": "form-select", "aria-label": label}, choices)
-    return chosen.render(WHICH.format(name), shown.which)
+    select = forms.Select({"class": "form-select", "aria-label": label}, choices)
+    return select.render(WHICH.format(name), display.which)
 
 
 def _place(zone: str) -> str:

@@ -1,4 +1,4 @@
-"""Form fields made of a model's fields: label, help, choices and limits stand there."""
+"""Build form fields from model fields, so that labels, help, choices and limits are defined once."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -10,7 +10,7 @@ from catalog.forms.moments import MomentField
 
 
 def fields_of(model: type[models.Model], names: Sequence[str]) -> dict[str, forms.Field]:
-    """Return a form's fields by their names, in this order."""
+    """Return form fields for the named model fields, in the given order."""
     return forms.fields_for_model(model, names, formfield_callback=_field_of)
 
 

@@ -1,4 +1,4 @@
-"""What people type about people, roles and teams."""
+"""Forms for users, roles and teams."""
 
 from typing import Any
 
@@ -11,74 +11,74 @@ from catalog.permissions import ENVIRONMENT_PERMISSIONS, PORTAL_TITLES, TITLES, 
 
 
 class PeopleFilter(forms.Form):
-    """Which people a list shows."""
+    """Filters for the user list."""
 
     q = forms.CharField(label="Name", max_length=150, required=False)
     state = forms.ChoiceField(
-        label="Account",
-        choices=[("", "Active and deactivated"), ("active", "Active"), ("inactive", "Deactivated")],
+        label="Status",
+        choices=[("", "All"), ("active", "Active"), ("inactive", "Deactivated")],
         required=False,
     )
 
 
 class PersonForm(forms.Form):
-    """Who somebody is."""
+    """A user's profile."""
 
     full_name = forms.CharField(label="Full name", max_length=150, required=False)
     email = forms.EmailField(
-        label="E-mail address",
+        label="Email address",
         max_length=254,
         required=False,
-        help_text="Commits under this address are known as this person's, for good.",
+        help_text="Commits with this address are attributed to the user, even after it changes.",
     )
     job_title = forms.CharField(label="Job title", max_length=100, required=False)
 
 
 class NewPersonForm(PersonForm):
-    """A new account."""
+    """A new user."""
 
     username = forms.CharField(
-        label="User name",
+        label="Username",
         max_length=150,
-        help_text="For signing in and for policies that name people. It stays.",
+        help_text="Used to sign in and to name the user in policies. Cannot be changed later.",
         widget=forms.TextInput(attrs={"autocomplete": "off"}),
     )
     password = forms.CharField(
-        label="First password",
+        label="Initial password",
         max_length=128,
         required=False,
         strip=False,
-        help_text="At least 12 characters. Leave it empty, and the portal makes one and shows it once.",
+        help_text="At least 12 characters. Leave empty to generate a password, which is shown once.",
         widget=forms.PasswordInput(attrs={"autocomplete": "new-password"}),
     )
     field_order = ["username", "full_name", "email", "job_title", "password"]
 
 
 class PasswordForm(forms.Form):
-    """A new password for somebody."""
+    """Resets another user's password."""
 
     password = forms.CharField(
         label="New password",
         max_length=128,
         required=False,
         strip=False,
-        help_text="At least 12 characters. Leave it empty, and the portal makes one and shows it once.",
+        help_text="At least 12 characters. Leave empty to generate a password, which is shown once.",
         widget=forms.PasswordInput(attrs={"autocomplete": "new-password"}),
     )
 
 
 class IdentityForm(forms.Form):
-    """A name under which other systems know a person."""
+    """An identity to link to an account."""
 
-    kind = forms.ChoiceField(label="Where", choices=IdentityKind.choices)
-    value = forms.CharField(label="Name there", max_length=254)
+    kind = forms.ChoiceField(label="Identity type", choices=IdentityKind.choices)
+    value = forms.CharField(label="Email address or username", max_length=254)
 
 
 class PortalPermissionsForm(forms.Form):
-    """What a person may do on the whole portal."""
+    """A user's global permissions."""
 
     permissions = forms.MultipleChoiceField(
-        label="What they may do on the whole portal",
+        label="Global permissions",
         required=False,
         widget=forms.CheckboxSelectMultiple,
         choices=[(name.value.partition(".")[2], title) for name, title in PORTAL_TITLES.items()],
@@ -86,25 +86,25 @@ class PortalPermissionsForm(forms.Form):
 
 
 def _verb(permission: Permission) -> tuple[str, str]:
-    where = "environment" if permission in ENVIRONMENT_PERMISSIONS else "project"
-    return permission.codename, f"{TITLES[permission].capitalize()} ({where})"
+    scope = "environment" if permission in ENVIRONMENT_PERMISSIONS else "project"
+    return permission.codename, f"{TITLES[permission].capitalize()} ({scope})"
 
 
 class RoleForm(forms.Form):
-    """What a role is called and what it may do."""
+    """A role's name, description and permissions."""
 
-    title = forms.CharField(label="Title", max_length=100)
+    title = forms.CharField(label="Display name", max_length=100)
     description = forms.CharField(
-        label="What it is for",
+        label="Description",
         max_length=300,
         required=False,
         widget=forms.Textarea(attrs={"rows": 2}),
     )
     permissions = forms.MultipleChoiceField(
-        label="What it allows",
+        label="Permissions",
         choices=[_verb(permission) for permission in Permission],
         widget=forms.CheckboxSelectMultiple,
-        help_text="Whoever may act must also look at things.",
+        help_text='Every role must include "View the project".',
     )
 
 
@@ -112,9 +112,12 @@ class NewRoleForm(RoleForm):
     """A new role."""
 
     slug = forms.CharField(
-        label="Name",
+        label="Slug",
         max_length=63,
-        help_text="Lower-case letters, digits and hyphens; policies name it in their rules. It stays.",
+        help_text=(
+            "Lowercase letters, digits and hyphens. Policies refer to the role by its slug. "
+            "Cannot be changed later."
+        ),
     )
     field_order = ["slug", "title", "description", "permissions"]
 
@@ -123,37 +126,39 @@ class NewTeamForm(forms.Form):
     """A new team."""
 
     slug = forms.CharField(
-        label="Name", max_length=63, help_text="Lower-case letters, digits and hyphens. It stays."
+        label="Slug",
+        max_length=63,
+        help_text="Lowercase letters, digits and hyphens. Cannot be changed later.",
     )
-    name = forms.CharField(label="Title", max_length=100)
+    name = forms.CharField(label="Display name", max_length=100)
 
 
 class PersonChoice(forms.CharField):
-    """A person's name or user name, with suggestions. What comes of it is the user name."""
+    """Accepts a username or full name, with suggestions, and returns the username."""
 
     def __init__(self, **options: Any) -> None:
         super().__init__(max_length=150, widget=SuggestingInput, **options)
 
     def clean(self, value: Any) -> Any:
-        """Return the user name of whoever is called so, if only one is; else what was typed."""
-        typed = super().clean(value)
-        if not typed or User.objects.filter(username=typed).exists():
-            return typed
-        found = called(typed).filter(is_active=True)[:2]
-        return found[0].username if len(found) == 1 else typed
+        """Return the username if exactly one active user matches, and otherwise the entered text."""
+        text = super().clean(value)
+        if not text or User.objects.filter(username=text).exists():
+            return text
+        matches = called(text).filter(is_active=True)[:2]
+        return matches[0].username if len(matches) == 1 else text
 
     def suggest(self, accounts: Any) -> None:
-        """Offer these accounts, read when the field is drawn."""
-        people = accounts.filter(is_active=True).order_by("username")[:MOST]
+        """Suggest these accounts. The queryset is evaluated when the field is rendered."""
+        users = accounts.filter(is_active=True).order_by("username")[:MOST]
         if not isinstance(self.widget, SuggestingInput):
-            raise TypeError("A field that suggests keeps its widget.")
-        self.widget.suggestions = ((one.username, one.display_name) for one in people)
+            raise TypeError("This field requires the DatalistInput widget.")
+        self.widget.suggestions = ((user.username, user.display_name) for user in users)
 
 
 class TeamMemberForm(forms.Form):
-    """Who joins a team."""
+    """Adds a user to a team."""
 
-    user = PersonChoice(label="Person")
+    user = PersonChoice(label="User")
 
     def __init__(self, *args: Any, **options: Any) -> None:
         super().__init__(*args, **options)
@@ -162,9 +167,9 @@ class TeamMemberForm(forms.Form):
             field.suggest(User.objects.filter(kind=UserKind.PERSON))
 
     def clean_user(self) -> User:
-        """Return the person."""
-        people = User.objects.filter(kind=UserKind.PERSON)
-        found = people.filter(username=self.cleaned_data["user"]).first()
-        if found is None:
-            raise forms.ValidationError("There is no person of that user name.")
-        return found
+        """Return the selected user."""
+        users = User.objects.filter(kind=UserKind.PERSON)
+        user = users.filter(username=self.cleaned_data["user"]).first()
+        if user is None:
+            raise forms.ValidationError("No user has this username.")
+        return user

@@ -1,4 +1,4 @@
-"""What people type about erasures, legal holds and retention."""
+"""Forms for erasures, legal holds and retention periods."""
 
 from django import forms
 
@@ -7,37 +7,37 @@ from catalog.actions.place_hold import LONGEST_REASON
 
 
 class ErasureForm(forms.Form):
-    """Why somebody's data is erased."""
+    """The legal basis for an erasure."""
 
     basis = forms.ChoiceField(
-        label="On what basis",
+        label="Legal basis",
         choices=ErasureBasis.choices,
-        help_text="Article 17 of the GDPR. It stands in the receipt.",
+        help_text="The ground under GDPR Article 17. It appears in the receipt.",
     )
 
 
 class HoldForm(forms.Form):
-    """What a legal hold is on, and why."""
+    """The target and reason of a legal hold."""
 
-    kind = forms.ChoiceField(label="On", choices=HoldKind.choices)
+    kind = forms.ChoiceField(label="Applies to", choices=HoldKind.choices)
     about = forms.CharField(
-        label="Which",
+        label="Identifier",
         max_length=200,
-        help_text="A user name, the short name of a project, or CR-12.",
+        help_text="A username, a project slug, or a change request number such as CR-12.",
     )
     reason = forms.CharField(
-        label="Why",
+        label="Reason",
         max_length=LONGEST_REASON,
-        help_text="Such as the matter's number. It stays out of the entries of the log.",
+        help_text="For example a case number. Stored separately from the audit log entries.",
     )
 
 
 class RetentionForm(forms.Form):
-    """How long a class of data is kept."""
+    """The retention period of a data class."""
 
     days = forms.IntegerField(
-        label="Days",
+        label="Retention period (days)",
         required=False,
         min_value=0,
-        help_text="Leave it empty to keep them without end.",
+        help_text="Leave empty to retain the data indefinitely.",
     )

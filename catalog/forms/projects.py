@@ -1,4 +1,4 @@
-"""Forms about projects and environments. What the actions check is left to them."""
+"""Forms for projects and environments. Business rules are validated by the actions."""
 
 from typing import Final
 
@@ -12,14 +12,14 @@ LONGEST_SLUG: Final = 63
 
 
 class ProjectForm(forms.Form):
-    """What may change about a project."""
+    """A project's editable settings."""
 
-    name = forms.CharField(max_length=100, help_text="As people call it, such as Payments.")
+    name = forms.CharField(max_length=100, help_text="The display name, such as Payments.")
     risk_tier = forms.ChoiceField(
         choices=RiskTier,
         initial=RiskTier.MEDIUM,
-        label="Risk",
-        help_text="How much harm a wrong release can do. The inbox shows the riskiest first.",
+        label="Risk tier",
+        help_text="The potential impact of a bad release. The inbox lists higher-risk changes first.",
     )
     description = forms.CharField(
         required=False, max_length=LONGEST_DESCRIPTION, widget=forms.Textarea(attrs={"rows": 3})
@@ -32,39 +32,43 @@ class NewProjectForm(ProjectForm):
     slug = forms.CharField(
         max_length=LONGEST_SLUG,
         required=False,
-        label="Short name",
-        help_text="Lower-case letters, digits and hyphens; left empty, it is made of the name. "
-        "It stands in addresses and stays.",
+        label="Slug",
+        help_text=(
+            "Lowercase letters, digits and hyphens. Used in URLs and cannot be changed later. "
+            "Leave empty to derive it from the name."
+        ),
         widget=forms.TextInput(attrs={"autocapitalize": "off", "spellcheck": "false"}),
     )
 
     field_order = ("name", "slug", "risk_tier", "description")
 
     def clean_slug(self) -> str:
-        """Make it of the name where nobody typed one."""
-        typed: str = self.cleaned_data["slug"]
+        """Derive the slug from the name if none was entered."""
+        slug: str = self.cleaned_data["slug"]
         name = self.cleaned_data.get("name", "")
-        if not typed and any(each.isalnum() and not slugify(each) for each in name):
+        if not slug and any(character.isalnum() and not slugify(character) for character in name):
             raise forms.ValidationError(
-                "Type one: not every letter of this name can stand in an address."
+                "Enter a slug. The name contains characters that cannot be used in a URL."
             )
-        return typed or slugify(name).replace("_", "-")[:LONGEST_SLUG].strip("-")
+        return slug or slugify(name).replace("_", "-")[:LONGEST_SLUG].strip("-")
 
 
 class NewEnvironmentForm(forms.Form):
-    """A new place for releases."""
+    """A new environment."""
 
     name = forms.CharField(
         max_length=63,
-        help_text="Lower-case letters, digits and hyphens, such as staging. It stays.",
+        help_text="Lowercase letters, digits and hyphens, such as staging.",
         widget=forms.TextInput(attrs={"autocapitalize": "off", "spellcheck": "false"}),
     )
-    tier = forms.ChoiceField(choices=Tier, help_text="What kind of place it is.")
+    tier = forms.ChoiceField(
+        choices=Tier, help_text="Policies and freezes can apply to environments by tier."
+    )
     position = forms.IntegerField(
         required=False,
         min_value=0,
         max_value=999,
-        help_text="Its place on the promotion path; without a number it comes last.",
+        help_text="Position in the promotion order. Leave empty to add it last.",
     )
     protected = forms.TypedChoiceField(
         label="Protection",
@@ -89,31 +93,33 @@ class ProtectionForm(forms.Form):
 
 
 class EnvironmentForm(forms.Form):
-    """What may change about an environment."""
+    """An environment's editable settings."""
 
-    tier = forms.ChoiceField(choices=Tier, help_text="What kind of place it is.")
+    tier = forms.ChoiceField(
+        choices=Tier, help_text="Policies and freezes can apply to environments by tier."
+    )
     position = forms.IntegerField(
-        min_value=0, max_value=999, help_text="Its place on the promotion path."
+        min_value=0, max_value=999, help_text="Position in the promotion order."
     )
 
 
 class ClosingForm(forms.Form):
-    """Why an environment is retired, or a project archived."""
+    """The reason for retiring an environment or archiving a project."""
 
     reason = forms.CharField(
         max_length=LONGEST_DESCRIPTION,
-        label="Why",
-        help_text="Whoever looks for it later reads this.",
+        label="Reason",
+        help_text="Recorded in the audit log.",
         widget=forms.Textarea(attrs={"rows": 2}),
     )
 
 
 class RenameForm(forms.Form):
-    """Another name for an environment."""
+    """Renames an environment."""
 
     name = forms.CharField(
         max_length=63,
         label="New name",
-        help_text="Lower-case letters, digits and hyphens.",
+        help_text="Lowercase letters, digits and hyphens.",
         widget=forms.TextInput(attrs={"autocapitalize": "off", "spellcheck": "false"}),
     )

@@ -1,7 +1,7 @@
-"""Form controls drawn in Python, letter for letter as Django's own templates draw them.
+"""Render common widgets in Python, with output identical to Django's templates.
 
-There each attribute and each option of a list is a template inside another one: choosing among two hundred
-projects took longer to draw than all the rest of a page.
+Django includes a template for every attribute list and option, so a select with two hundred
+projects took longer to render than the rest of the page.
 """
 
 from collections.abc import Callable, Mapping
@@ -16,23 +16,23 @@ Widget = Mapping[str, Any]
 
 
 class Renderer(DjangoTemplates):
-    """Django's, quicker for what forms are mostly made of."""
+    """Django's form renderer, with a fast path for common widgets."""
 
     def render(
         self, template_name: str, context: dict[str, Any], request: HttpRequest | None = None
     ) -> SafeString:
-        """Return the HTML of a control, or of what is wrong with it."""
+        """Return the HTML of a widget or an error list."""
         if template_name == _ERRORS and not context["errors"]:
             return mark_safe("")
-        draw = _DRAWN.get(template_name)
-        if draw:
-            return draw(context["widget"])
-        return mark_safe(super().render(template_name, context, request))  # noqa: S308 -- a template's
+        render_widget = _DRAWN.get(template_name)
+        if render_widget:
+            return render_widget(context["widget"])
+        return mark_safe(super().render(template_name, context, request))  # noqa: S308 -- template output
 
 
 def _input(widget: Widget) -> SafeString:
     value = "" if widget["value"] is None else f' value="{conditional_escape(widget["value"])}"'
-    return mark_safe(  # noqa: S308 -- each piece from outside is escaped by itself
+    return mark_safe(  # noqa: S308 -- every value is escaped
         f'<input type="{conditional_escape(widget["type"])}" name="{conditional_escape(widget["name"])}"'
         f"{value}{_attributes(widget)}>"
     )

@@ -1,4 +1,4 @@
-"""A text field that suggests: for names of which there may be too many to list."""
+"""A text input with suggestions, for lists that are too long for a select."""
 
 from collections.abc import Iterable
 from typing import Any
@@ -8,18 +8,18 @@ from django.utils.html import format_html, format_html_join
 from django.utils.safestring import SafeString
 
 MOST = 200
-"""Suggestions in one page; whoever is not among them can still be typed."""
+"""Maximum suggestions per input. Other values can still be typed."""
 
 
 class SuggestingInput(TextInput):
-    """A text input with a list of values and what they stand for. It works without scripts."""
+    """A text input with a ``<datalist>`` of (value, label) pairs. Works without JavaScript."""
 
     suggestions: Iterable[tuple[str, str]] = ()
 
     def render(
         self, name: str, value: Any, attrs: dict[str, Any] | None = None, renderer: Any = None
     ) -> SafeString:
-        """Return the input and its list."""
+        """Render the input and its datalist."""
         list_id = f"{(attrs or {}).get('id', name)}-suggestions"
         control = super().render(
             name, value, {**(attrs or {}), "list": list_id, "autocomplete": "off"}, renderer

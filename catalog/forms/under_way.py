@@ -1,4 +1,4 @@
-"""What becomes of what was set in motion, when its token or account ends."""
+"""The form that decides about pending work when a token is revoked or an account deactivated."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -10,23 +10,24 @@ _GO_ON: Final = "go_on"
 
 
 class EndForm(forms.Form):
-    """The decision; stopping is the safe one."""
+    """Whether to stop pending work. Stopping is the safe default."""
 
     under_way = forms.ChoiceField(
-        label="What has not begun",
+        label="Pending work",
         choices=[
-            (_STOP, "Stop it: somebody can ask for it again"),
-            (_GO_ON, "Let it go on, such as when a pipeline only gets its next token"),
+            (_STOP, "Stop it. It can be requested again."),
+            (_GO_ON, "Let it continue, for example when rotating a pipeline's token."),
         ],
         initial=_STOP,
         widget=forms.RadioSelect,
     )
 
     def __init__(self, data: Mapping[str, Any] | None = None) -> None:
-        # Nobody is asked where nothing waits; what comes meanwhile is stopped.
+        # The field is not shown if nothing is pending. Work that appears in the meantime is
+        # stopped.
         super().__init__(None if data is None else {"under_way": data.get("under_way", _STOP)})
 
     def clean(self) -> dict[str, Any]:
-        """Say it as the actions take it."""
+        """Convert the choice to a boolean."""
         fields = super().clean() or self.cleaned_data
-        return {"may_go_on": fields.get("under_way") == _GO_ON}
+        return {"keep_pending_work": fields.get("under_way") == _GO_ON}

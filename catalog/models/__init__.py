@@ -1,4 +1,4 @@
-"""The nouns of the catalog."""
+"""Models of the catalog app."""
 
 from catalog.models.absence import Absence, Deputy
 from catalog.models.artifact import DIGEST, Artifact, ArtifactKind, ArtifactVersion

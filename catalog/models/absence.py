@@ -1,4 +1,4 @@
-"""Absences: who is away when, and who has their role meanwhile."""
+"""User absences and the delegates who cover them."""
 
 from typing import TYPE_CHECKING
 
@@ -16,33 +16,33 @@ if TYPE_CHECKING:
 
 
 class AbsenceQuerySet(models.QuerySet["Absence"]):
-    """Reads of absences."""
+    """Queries for absences."""
 
     def visible_to(self, user: "User") -> "AbsenceQuerySet":
-        """Return one's own, and those of people with a role in a project that one may see."""
-        there = Membership.objects.filter(
+        """Return the user's own absences and those of the members of visible projects."""
+        memberships = Membership.objects.filter(
             project__in=Project.objects.visible_to(user), ended_at=None
         )
         return self.filter(
             models.Q(person=user)
-            | models.Q(person__in=there.values("user"))
-            | models.Q(person__teams__in=there.values("team"))
+            | models.Q(person__in=memberships.values("user"))
+            | models.Q(person__teams__in=memberships.values("team"))
         ).distinct()
 
     def ahead(self, at: "datetime | None" = None) -> "AbsenceQuerySet":
-        """Return those that go on or are still to come at that moment (now)."""
+        """Return the absences that are current or upcoming at ``at`` (default: now)."""
         return self.filter(ended_at=None, ends_at__gt=at or timezone.now())
 
 
 class Absence(models.Model):
-    """A person is away from a moment to a moment. Why, is nobody's business."""
+    """A period in which a user is away. The reason is deliberately not stored."""
 
     person = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="absences")
     starts_at = models.DateTimeField()
     ends_at = models.DateTimeField()
     created_at = models.DateTimeField(auto_now_add=True)
     ended_at = models.DateTimeField(null=True, blank=True)
-    """Set when the person was back before."""
+    """Set if the absence was ended early."""
 
     objects = AbsenceQuerySet.as_manager()
 
@@ -65,11 +65,11 @@ class Absence(models.Model):
 
 
 class Deputy(models.Model):
-    """Somebody who has one role of an absent person for exactly as long."""
+    """A delegate who has one of an absent user's roles during the absence."""
 
     absence = models.ForeignKey(Absence, models.CASCADE, related_name="deputies")
     stands_for = models.ForeignKey(Membership, models.PROTECT, related_name="deputies")
-    """The role of the absent person: the deputy's is never wider, and ends with it."""
+    """The absent user's membership. The delegate's membership has the same scope and ends with it."""
     person = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     named_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     named_at = models.DateTimeField(null=True, blank=True)
@@ -77,7 +77,7 @@ class Deputy(models.Model):
     membership = models.OneToOneField(
         Membership, models.PROTECT, null=True, blank=True, related_name="as_deputy"
     )
-    """Theirs, as soon as the absence has begun."""
+    """The delegate's own membership, created when the absence starts."""
 
     class Meta:
         ordering = ["id"]

@@ -14,20 +14,19 @@ if TYPE_CHECKING:
     from catalog.models.user import User
 
 DIGEST = RegexValidator(
-    r"^sha256:[0-9a-f]{64}\Z", "A digest is 'sha256:' and 64 lower-case hexadecimal digits."
+    r"^sha256:[0-9a-f]{64}\Z", "Enter 'sha256:' followed by 64 lowercase hexadecimal digits."
 )
 FROM_THE_BEGINNING = "0" * 40
-"""Git's name for no commit: where a history begins."""
+"""Git's null commit ID, which stands for the start of the history."""
 
 ARTIFACT_NAME = RegexValidator(
     r"^[A-Za-z0-9]([A-Za-z0-9._/-]{0,198}[A-Za-z0-9])?\Z",
-    "Use letters, digits, dots, hyphens, underscores and slashes, "
-    "beginning and ending with a letter or digit.",
+    "Use letters, digits, dots, hyphens, underscores and slashes. Start and end with a letter or digit.",
 )
 
 
 class ArtifactKind(models.TextChoices):
-    """What an artifact is."""
+    """The type of an artifact."""
 
     IMAGE = "image", "Container image"
     MODEL = "model", "Model"
@@ -38,7 +37,7 @@ class ArtifactKind(models.TextChoices):
 
 
 class Artifact(models.Model):
-    """A named thing that a project makes."""
+    """A named build output of a project, such as an image or a model."""
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="artifacts")
     name = models.CharField(max_length=200, validators=[ARTIFACT_NAME])
@@ -60,17 +59,17 @@ class Artifact(models.Model):
 
 
 class ArtifactVersionQuerySet(models.QuerySet["ArtifactVersion"]):
-    """Reads of artifact versions."""
+    """Queries for artifact versions."""
 
     def visible_to(self, user: "User") -> "ArtifactVersionQuerySet":
-        """Return the versions in the projects this account may see."""
+        """Return the versions in the projects that the user can see."""
         return self.filter(artifact__project__in=Project.objects.visible_to(user))
 
 
 class ArtifactVersion(models.Model):
-    """One immutable state of an artifact, by digest. The version is a label, never an identity."""
+    """An immutable version of an artifact. The digest identifies it; ``version`` is only a label."""
 
-    # The indexes below begin with the artifact.
+    # No separate index: the indexes in Meta start with this column.
     artifact = models.ForeignKey(Artifact, models.PROTECT, related_name="versions", db_index=False)
     version = models.CharField(max_length=128)
     digest = models.CharField(max_length=71, validators=[DIGEST])
@@ -78,9 +77,15 @@ class ArtifactVersion(models.Model):
     repository = models.CharField(max_length=500, blank=True)
     commit = models.CharField(max_length=64, blank=True)
     authors = models.JSONField(default=list)
-    """``[{"name": …, "email": …, "login"?: …}]`` as CI told us; empty means unknown, not nobody."""
+    """``[{"name": …, "email": …, "login"?: …}]`` as reported by CI.
+
+    Empty means that the authors are unknown.
+    """
     authors_since = models.CharField(max_length=64, blank=True, default="", db_default="")
-    """The commit after which they were counted, as CI told us; ``FROM_THE_BEGINNING``, or empty: unknown."""
+    """The authors cover all commits after this one.
+
+    ``NULL_COMMIT`` means the whole history; empty means unknown.
+    """
     starting_commit = models.CharField(max_length=64, blank=True, default="", db_default="")
     """The last commit before the repository was governed here; see ``catalog.starting_commit``."""
     authors_named_by = ArrayField(
@@ -88,7 +93,10 @@ class ArtifactVersion(models.Model):
         default=list,
         db_default=Value([], ArrayField(models.BigIntegerField())),
     )
-    """Who named authors later: they vouch for the list, and may not sign for what it is about."""
+    """IDs of the users who added authors later.
+
+    They vouch for the list, so they cannot approve this version.
+    """
     build_url = models.URLField(max_length=500, blank=True)
     registered_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     registered_at = models.DateTimeField(auto_now_add=True)
@@ -108,7 +116,7 @@ class ArtifactVersion(models.Model):
         ]
         indexes = [
             models.Index(fields=["digest"], name="artifact_version_by_digest"),
-            # What came before a version: releases.coming_along.
+            # For finding the versions that precede a given one.
             models.Index(fields=["artifact", "-id"], name="versions_of_artifact_in_order"),
             models.Index(
                 fields=["artifact", "commit", "-id"], name="versions_of_artifact_by_commit"
@@ -120,12 +128,12 @@ class ArtifactVersion(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The stream of events about this version and its evidence."""
+        """The audit stream of this version and its evidence."""
         return f"artifact-version/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
+        """The identity of this version in an audit event."""
         return {
             "type": "artifact-version",
             "id": self.pk,

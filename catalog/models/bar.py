@@ -1,4 +1,4 @@
-"""Bars: content that was found to be bad, and may be put nowhere until somebody lifts the bar."""
+"""Quarantines, which block a release or artifact version from being deployed."""
 
 from collections.abc import Collection
 from typing import TYPE_CHECKING, Any
@@ -15,26 +15,26 @@ if TYPE_CHECKING:
 
 
 class BarredKind(models.TextChoices):
-    """What its digest is a digest of."""
+    """The type of the quarantined content."""
 
     VERSION = "version", "Artifact version"
     RELEASE = "release", "Release"
 
 
 class BarQuerySet(models.QuerySet["Bar"]):
-    """Reads of bars."""
+    """Queries for quarantines."""
 
     def visible_to(self, user: "User") -> "BarQuerySet":
-        """Return those that hold in the projects this account may see."""
+        """Return the quarantines that apply to the projects that the user can see."""
         return self.filter(
             models.Q(everywhere=True) | models.Q(project__in=Project.objects.visible_to(user))
         )
 
     def redacted_for(self, user: "User") -> "BarQuerySet":
-        """Return the visible ones with ``visible_project`` and ``visible_label``.
+        """Return the visible quarantines, annotated with ``visible_project`` and ``visible_label``.
 
-        A quarantine for all projects shows its digest and reason to everyone. Its project and its label
-        there are shown only to users who can see that project.
+        A quarantine for all projects shows its digest and reason to everyone. Its project and label
+        are shown only to users who can see that project.
         """
         is_visible = models.Q(project__in=Project.objects.visible_to(user))
         return self.visible_to(user).annotate(
@@ -49,26 +49,26 @@ class BarQuerySet(models.QuerySet["Bar"]):
         )
 
     def standing(self) -> "BarQuerySet":
-        """Return those that nobody has lifted."""
+        """Return the quarantines that have not been removed."""
         return self.filter(lifted_at=None)
 
     def on(self, digests: Collection[str], project_id: int) -> "BarQuerySet":
-        """Return those on this content that hold in the project, also the lifted ones."""
-        holds = models.Q(everywhere=True) | models.Q(project=project_id)
-        return self.filter(holds, digest__in=digests)
+        """Return the quarantines of these digests that apply to the project, including removed ones."""
+        applies = models.Q(everywhere=True) | models.Q(project=project_id)
+        return self.filter(applies, digest__in=digests)
 
 
 class Bar(models.Model):
-    """One bar on one content, by its digest: names may change, and what is barred stays barred."""
+    """A quarantine. It identifies content by digest, so renaming the content does not bypass it."""
 
     kind = models.CharField(max_length=10, choices=BarredKind)
     digest = models.CharField(max_length=71, validators=[DIGEST])
     label = models.CharField(max_length=400)
-    """What it was called where it was barred, such as ``payments-api 1.4.0``."""
+    """The content's name when it was quarantined, such as ``payments-api 1.4.0``."""
     project = models.ForeignKey(Project, models.PROTECT, related_name="bars")
-    """Where it was barred, and where the bar holds."""
+    """The project in which the quarantine was created and applies."""
     everywhere = models.BooleanField(default=False)
-    """It holds in all other projects too."""
+    """Whether the quarantine also applies to all other projects."""
     reason = models.TextField(max_length=2000)
     barred_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     barred_at = models.DateTimeField(auto_now_add=True)
@@ -100,19 +100,19 @@ class Bar(models.Model):
         indexes = [models.Index(fields=["digest"], name="bars_by_digest")]
 
     def __str__(self) -> str:
-        return f"bar on {self.label}"
+        return f"quarantine of {self.label}"
 
     @property
     def audit_stream(self) -> str:
-        """The stream of its events."""
+        """The audit stream of this quarantine."""
         return f"bar/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
+        """The identity of this quarantine in an audit event."""
         return {"type": "bar", "id": self.pk, "label": self.label, "digest": self.digest}
 
     @property
     def audit_project(self) -> str:
-        """The slug of the project where it was barred."""
+        """The slug of the project in which the quarantine was created."""
         return self.project.slug

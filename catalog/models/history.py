@@ -1,4 +1,4 @@
-"""What a version is made of: the commits since the version before it."""
+"""The commits between an artifact version and its predecessor."""
 
 from django.db import models
 
@@ -6,13 +6,13 @@ from catalog.models.artifact import ArtifactVersion
 
 
 class CommitList(models.Model):
-    """The commits of one version, as CI told of them; apart from the version, since lists never show them."""
+    """The commits that CI reported for a version. Stored separately because list pages never need them."""
 
     version = models.OneToOneField(
         ArtifactVersion, models.CASCADE, primary_key=True, related_name="commit_list"
     )
     commits = models.JSONField()
-    """``[{"id": …, "title": …}]``, the newest first."""
+    """``[{"id": …, "title": …}]``, newest first."""
 
     def __str__(self) -> str:
         return f"commits of {self.version}"

@@ -1,4 +1,4 @@
-"""Teams, roles, and who has which role where."""
+"""Teams, roles and project memberships."""
 
 from typing import TYPE_CHECKING, Any
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 class Team(models.Model):
-    """People who get roles together."""
+    """A group of users who are assigned roles together."""
 
     slug = models.CharField(max_length=63, unique=True, validators=[SLUG])
     name = models.CharField(max_length=100)
@@ -28,12 +28,12 @@ class Team(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The stream of events about the team."""
+        """The audit stream of this team."""
         return f"team/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
+        """The identity of this team in an audit event."""
         return {"type": "team", "id": self.pk, "label": self.slug}
 
     @property
@@ -43,7 +43,7 @@ class Team(models.Model):
 
 
 class Role(models.Model):
-    """A named set of permission verbs."""
+    """A named set of permissions."""
 
     slug = models.CharField(max_length=63, unique=True, validators=[SLUG])
     title = models.CharField(max_length=100)
@@ -59,12 +59,12 @@ class Role(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The stream of events about the role."""
+        """The audit stream of this role."""
         return f"role/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
+        """The identity of this role in an audit event."""
         return {"type": "role", "id": self.pk, "label": self.slug}
 
     @property
@@ -74,18 +74,18 @@ class Role(models.Model):
 
 
 class MembershipQuerySet(models.QuerySet["Membership"]):
-    """Reads of memberships."""
+    """Queries for memberships."""
 
     def live(self, at: "datetime | None" = None) -> "MembershipQuerySet":
-        """Return those in force at that moment (now)."""
-        moment = at or timezone.now()
+        """Return the memberships that are active at ``at`` (default: now)."""
+        timestamp = at or timezone.now()
         return self.filter(ended_at=None).filter(
-            models.Q(expires_at=None) | models.Q(expires_at__gt=moment)
+            models.Q(expires_at=None) | models.Q(expires_at__gt=timestamp)
         )
 
 
 class Membership(models.Model):
-    """A person or a team has a role in a project; perhaps only for some environments, or until a date."""
+    """Assigns a project role to a user or team, optionally limited to some environments or until a date."""
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="memberships")
     user = models.ForeignKey(
@@ -126,5 +126,5 @@ class Membership(models.Model):
 
     @property
     def holder_name(self) -> str:
-        """Whoever has the role, as a sentence names them."""
+        """The name of the user or team, for use in a message."""
         return self.user.display_name if self.user else f"the team {self.team}"

@@ -1,4 +1,4 @@
-"""Projects and their environments: the two things that own, and on which permissions are held."""
+"""Projects, environments and the permission grants on them."""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, ClassVar
@@ -19,12 +19,12 @@ if TYPE_CHECKING:
 
 SLUG = RegexValidator(
     r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\Z",
-    "Use 1 to 63 lower-case letters, digits and hyphens, beginning and ending with a letter or digit.",
+    "Use 1 to 63 lowercase letters, digits and hyphens. Start and end with a letter or digit.",
 )
 
 
 class RiskTier(models.TextChoices):
-    """How much harm a wrong release can do."""
+    """The potential impact of a bad release."""
 
     LOW = "low", "Low"
     MEDIUM = "medium", "Medium"
@@ -33,30 +33,33 @@ class RiskTier(models.TextChoices):
 
 
 class ProjectQuerySet(models.QuerySet["Project"]):
-    """Reads of projects."""
+    """Queries for projects."""
 
     def of_team(self, team_id: int) -> "ProjectQuerySet":
-        """Return those in which the team has a role."""
+        """Return the projects in which the team has a role."""
         return self.filter(memberships__team=team_id, memberships__ended_at=None).distinct()
 
     def visible_to(self, user: "User") -> "ProjectQuerySet":
-        """Return what this account may see; start every lookup here."""
+        """Return the projects that the user can see. Start every lookup with this method."""
         if sees_all_projects(user):
             return self
         return self.filter(pk__in=visible_project_ids(user))
 
 
 def visible_project_ids(user: "User") -> RawSQL:
-    """Return the ids of the projects in which the account has a role; a superuser sees the others as well."""
+    """Return a subquery for the IDs of the projects in which the user has a role.
+
+    Ignores superuser status.
+    """
     sql = visible_project_ids_sql(user_id="%s", now="%s")
     return RawSQL(sql, [user.pk, timezone.now()], models.BigIntegerField())  # noqa: S611 -- constants
 
 
 def in_visible_project(user: "User", column: str = "project_id") -> models.Func:
-    """Return the condition that the column names one of those projects.
+    """Return the condition that ``column`` is a project in which the user has a role.
 
-    They are looked up first, as an array. As a subquery the database joins them, takes them for three where
-    they are two hundred, and sorts everything there is for a page of fifty.
+    The IDs are read into an array first. With a plain subquery, PostgreSQL estimates three projects
+    where there are two hundred, and sorts the whole table to return one page.
     """
     return models.Func(
         models.F(column),
@@ -68,7 +71,7 @@ def in_visible_project(user: "User", column: str = "project_id") -> models.Func:
 
 
 class Project(models.Model):
-    """What a team ships: software, models or both."""
+    """A product that a team ships: software, models or both."""
 
     slug = models.CharField(max_length=63, unique=True, validators=[SLUG])
     name = models.CharField(max_length=100)
@@ -77,7 +80,10 @@ class Project(models.Model):
     created_at = models.DateTimeField(auto_now_add=True)
     created_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     archived_at = models.DateTimeField(null=True, blank=True, editable=False)
-    """Since when nothing is built, asked for or put anywhere here; what happened stays to be read."""
+    """When the project was archived.
+
+    It then accepts no artifacts or changes, but its history stays readable.
+    """
 
     objects = ProjectQuerySet.as_manager()
 
@@ -90,16 +96,16 @@ class Project(models.Model):
         ]
         permissions = [
             ("manage_project", "Change the project, its environments and targets"),
-            ("manage_members", "Give and take roles in the project"),
+            ("manage_members", "Assign and remove roles in the project"),
             ("manage_service_accounts", "Create service accounts and their tokens"),
             ("register_artifact", "Register artifact versions"),
             ("add_evidence", "Add evidence"),
-            ("excuse_findings", "Excuse known vulnerabilities (VEX)"),
-            ("edit_model_card", "Write and review model cards"),
-            ("seal_release", "Seal releases"),
-            ("bar_content", "Bar releases and versions that were found to be bad"),
-            ("manage_calendar", "Set freezes and change windows, and let a change through"),
-            ("view_audit", "Read the project's audit log"),
+            ("excuse_findings", "Suppress vulnerabilities (VEX)"),
+            ("edit_model_card", "Edit and review model cards"),
+            ("seal_release", "Create releases"),
+            ("bar_content", "Quarantine releases and versions"),
+            ("manage_calendar", "Manage and override freezes and change windows"),
+            ("view_audit", "View the project's audit log"),
         ]
 
     def __str__(self) -> str:
@@ -107,22 +113,22 @@ class Project(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The stream of events about the project itself."""
+        """The audit stream of this project."""
         return f"project/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
+        """The identity of this project in an audit event."""
         return {"type": "project", "id": self.pk, "label": self.slug}
 
     @property
     def audit_project(self) -> str:
-        """Itself."""
+        """The project's slug."""
         return self.slug
 
 
 class Tier(models.TextChoices):
-    """What kind of place an environment is."""
+    """The deployment tier of an environment."""
 
     DEVELOPMENT = "development", "Development"
     TESTING = "testing", "Testing"
@@ -131,34 +137,34 @@ class Tier(models.TextChoices):
 
 
 class NowOrFormerly(models.Lookup):
-    """``name__now_or_formerly="staging"`` finds an environment also after it was renamed."""
+    """Lookup that matches an environment's current or former name: ``name__now_or_formerly="staging"``."""
 
     lookup_name = "now_or_formerly"
 
     def as_sql(self, compiler: Any, connection: Any) -> tuple[str, Any]:
-        """Ask both columns of the row."""
+        """Compare the value with ``name`` and ``former_names``."""
         name, parameters = self.process_rhs(compiler, connection)
         return is_called(compiler.quote_name_unless_alias(self.lhs.alias), name), parameters
 
 
 def is_called(table: str, name: str) -> str:
-    """Return in SQL that an environment has that name, or had it."""
+    """Return the SQL condition that an environment has or had this name."""
     return f"{name} = ANY({table}.former_names || {table}.name)"
 
 
 class EnvironmentQuerySet(models.QuerySet["Environment"]):
-    """Reads of environments."""
+    """Queries for environments."""
 
     def visible_to(self, user: "User") -> "EnvironmentQuerySet":
-        """Return the environments of the projects this account may see."""
+        """Return the environments of the projects that the user can see."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
     def called(self, names: Sequence[str]) -> "EnvironmentQuerySet":
-        """Return those that have one of the names, or had it."""
+        """Return the environments that have or had one of these names."""
         return self.filter(models.Q(name__in=names) | models.Q(former_names__overlap=list(names)))
 
     def in_use(self) -> "EnvironmentQuerySet":
-        """Return those that were not retired."""
+        """Return the environments that are not retired."""
         return self.filter(retired_at=None)
 
     def protected(self) -> "EnvironmentQuerySet":
@@ -171,7 +177,7 @@ class EnvironmentQuerySet(models.QuerySet["Environment"]):
 
 
 class Environment(models.Model):
-    """A place a release can be put."""
+    """A deployment environment of a project, such as staging or production."""
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="environments")
     name = models.CharField(max_length=63, validators=[SLUG])
@@ -179,7 +185,10 @@ class Environment(models.Model):
     former_names = ArrayField(
         models.CharField(max_length=63), default=list, db_default=[], editable=False
     )
-    """It answers to these as well, the first one first; no other environment of the project gets them."""
+    """Former names, oldest first.
+
+    They still resolve, and other environments of the project cannot use them.
+    """
     tier = models.CharField(max_length=12, choices=Tier)
     protected = models.BooleanField(
         default=False,
@@ -191,7 +200,7 @@ class Environment(models.Model):
     position = models.PositiveSmallIntegerField()
     created_at = models.DateTimeField(auto_now_add=True)
     retired_at = models.DateTimeField(null=True, blank=True, editable=False)
-    """Since when nothing is put here any more; its name and its history stay."""
+    """When the environment was retired. It then accepts no deployments, but keeps its name and history."""
 
     objects = EnvironmentQuerySet.as_manager()
 
@@ -209,11 +218,11 @@ class Environment(models.Model):
             ),
         ]
         permissions = [
-            ("submit_change", "Ask for a release to be put here"),
+            ("submit_change", "Submit change requests for this environment"),
             ("approve_change", "Approve or reject changes to this environment"),
-            ("deploy_to_environment", "Start again or stop deployments here"),
-            ("activate_policy", "Choose the policy of this environment"),
-            ("waive_gate", "Accept for a while what a gate has against a change"),
+            ("deploy_to_environment", "Retry or stop deployments in this environment"),
+            ("activate_policy", "Activate a policy for this environment"),
+            ("waive_gate", "Temporarily waive a failed gate"),
         ]
 
     def __str__(self) -> str:
@@ -221,22 +230,22 @@ class Environment(models.Model):
 
     @property
     def names(self) -> list[str]:
-        """All that it answers to, the first one first."""
+        """All former names and the current name, oldest first."""
         return list(dict.fromkeys([*self.former_names, self.name]))
 
     @property
     def other_names(self) -> list[str]:
-        """The same without that of today, to which it may have come back."""
-        return [each for each in self.former_names if each != self.name]
+        """The former names, excluding the current name if the environment was renamed back."""
+        return [name for name in self.former_names if name != self.name]
 
     @property
     def audit_stream(self) -> str:
-        """The stream of events about this environment."""
+        """The audit stream of this environment."""
         return f"environment/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
+        """The identity of this environment in an audit event."""
         return {"type": "environment", "id": self.pk, "label": f"{self.project.slug}/{self.name}"}
 
     @property
@@ -246,10 +255,10 @@ class Environment(models.Model):
 
 
 class GrantQuerySet(models.QuerySet[Any]):
-    """Reads of grants: a grant past its end counts for nothing, whether or not its row is still there."""
+    """Queries for permission grants. Expired grants are ignored even if their rows still exist."""
 
     def with_permission(self, codename: str) -> "GrantQuerySet":
-        """Return the live grants of one permission; inactive accounts have none."""
+        """Return the unexpired grants of one permission to active users."""
         return self.filter(
             models.Q(expires_at=None) | models.Q(expires_at__gt=timezone.now()),
             user__is_active=True,
@@ -257,7 +266,7 @@ class GrantQuerySet(models.QuerySet[Any]):
         )
 
     def held_by(self, user: "User", codename: str) -> "GrantQuerySet":
-        """Return the account's live grants of one permission."""
+        """Return the user's unexpired grants of one permission."""
         return self.with_permission(codename).filter(user=user)
 
 
@@ -265,7 +274,7 @@ GrantManager = UserObjectPermissionManager.from_queryset(GrantQuerySet)
 
 
 class ProjectUserObjectPermission(UserObjectPermissionBase):
-    """guardian's row "this account holds this permission on this project", derived from memberships."""
+    """A django-guardian grant on a project, derived from memberships."""
 
     content_object = models.ForeignKey(Project, models.CASCADE)
     expires_at = models.DateTimeField(null=True)
@@ -277,7 +286,7 @@ class ProjectUserObjectPermission(UserObjectPermissionBase):
 
 
 class EnvironmentUserObjectPermission(UserObjectPermissionBase):
-    """The same on an environment."""
+    """A django-guardian grant on an environment, derived from memberships."""
 
     content_object = models.ForeignKey(Environment, models.CASCADE)
     expires_at = models.DateTimeField(null=True)

@@ -1,4 +1,4 @@
-"""Machines that may act, and their tokens."""
+"""Service accounts and API tokens."""
 
 from typing import TYPE_CHECKING, Any
 
@@ -16,15 +16,15 @@ if TYPE_CHECKING:
 
 
 class ServiceAccountQuerySet(models.QuerySet["ServiceAccount"]):
-    """Reads of service accounts."""
+    """Queries for service accounts."""
 
     def visible_to(self, user: "User") -> "ServiceAccountQuerySet":
-        """Return the service accounts of the projects this account may see."""
+        """Return the service accounts of the projects that the user can see."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
 
 class ServiceAccount(models.Model):
-    """A machine that may act in one project."""
+    """A non-human account that belongs to one project."""
 
     user = models.OneToOneField(
         settings.AUTH_USER_MODEL, models.PROTECT, related_name="service_account"
@@ -44,27 +44,27 @@ class ServiceAccount(models.Model):
 
 
 class TokenScope(models.TextChoices):
-    """What a token opens, at most; what its account may do is decided by roles."""
+    """Scopes restrict a token to a subset of what its account's roles allow."""
 
     READ = "read", "Read"
     ARTIFACTS = "artifacts", "Register artifact versions and add evidence"
-    RELEASES = "releases", "Seal releases"
-    CHANGES = "changes", "Open and withdraw change requests"
+    RELEASES = "releases", "Create releases"
+    CHANGES = "changes", "Submit and withdraw change requests"
     APPROVE = "approve", "Approve and reject"
-    ADMIN = "admin", "Projects, people, policies, service accounts"
+    ADMIN = "admin", "Manage projects, users, policies and service accounts"
 
 
 class ApiTokenQuerySet(models.QuerySet["ApiToken"]):
-    """Reads of tokens."""
+    """Queries for API tokens."""
 
     def usable(self, at: "datetime | None" = None) -> "ApiTokenQuerySet":
-        """Return those neither revoked nor expired, of accounts that are active."""
-        moment = at or timezone.now()
-        return self.filter(revoked_at=None, expires_at__gt=moment, user__is_active=True)
+        """Return the tokens of active accounts that are neither revoked nor expired."""
+        timestamp = at or timezone.now()
+        return self.filter(revoked_at=None, expires_at__gt=timestamp, user__is_active=True)
 
 
 class ApiToken(models.Model):
-    """A bearer token. Only its SHA-256 is kept: 256 random bits need no slow hash."""
+    """A bearer token. Only its SHA-256 digest is stored; 256 random bits need no slow hash."""
 
     user = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="api_tokens")
     name = models.CharField(max_length=100)
@@ -77,7 +77,7 @@ class ApiToken(models.Model):
     last_used_at = models.DateTimeField(null=True, blank=True)
     revoked_at = models.DateTimeField(null=True, blank=True)
     work_is_stopped = models.BooleanField(db_default=False)
-    """Revoked with all that it had set in motion, and what a call adds that was being answered then."""
+    """Whether the revocation also stops the token's pending work, including work from in-flight requests."""
 
     objects = ApiTokenQuerySet.as_manager()
 
@@ -89,16 +89,16 @@ class ApiToken(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """Events about a token belong to its account."""
+        """Token events are recorded in the account's audit stream."""
         return self.user.audit_stream
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry: never the token."""
+        """The identity of this token in an audit event. Never contains the token's value."""
         return {"type": "api-token", "id": self.pk, "label": self.prefix}
 
     @property
     def audit_project(self) -> str | None:
-        """The project of its service account, if it is one."""
+        """The project's slug if the token belongs to a service account."""
         account = ServiceAccount.objects.filter(user=self.user).select_related("project").first()
         return account.project.slug if account else None

@@ -1,4 +1,4 @@
-"""People and machines that act, and the names under which other systems know a person."""
+"""User accounts and their linked identities in other systems."""
 
 import secrets
 from typing import Any
@@ -12,20 +12,20 @@ from catalog.zones import LONGEST_NAME, check_zone
 
 
 def new_pseudonym() -> str:
-    """Return a random name for the audit log that says nothing about the person."""
+    """Return a random pseudonym that identifies a user in the audit log."""
     return f"usr_{secrets.token_hex(10)}"
 
 
 class UserKind(models.TextChoices):
-    """What acts."""
+    """The type of an account."""
 
     PERSON = "person", "Person"
     SERVICE = "service", "Service account"
-    SYSTEM = "system", "The portal"
+    SYSTEM = "system", "Gatehouse"
 
 
 class User(AbstractUser):
-    """Somebody or something that may act. Deactivated, never deleted: decisions keep pointing here."""
+    """A person, service account or the system user. Never deleted, because past decisions reference it."""
 
     kind = models.CharField(max_length=10, choices=UserKind, default=UserKind.PERSON)
     pseudonym = models.CharField(max_length=40, unique=True, default=new_pseudonym, editable=False)
@@ -34,11 +34,14 @@ class User(AbstractUser):
     time_zone = models.CharField(
         max_length=LONGEST_NAME, blank=True, db_default="", default="", validators=[check_zone]
     )
-    """In which the person reads and types times, such as ``Europe/Berlin``; empty: as their browser says."""
+    """The time zone for displaying and entering times, such as ``Europe/Berlin``.
+
+    If empty, the browser's is used.
+    """
     password_is_given = models.BooleanField(default=False, db_default=False, editable=False)
-    """Somebody else chose the password: the person chooses another one before anything else."""
+    """Whether the password is temporary: an administrator set it, and the user must change it first."""
     erased_at = models.DateTimeField(null=True, blank=True, editable=False)
-    """Since when nothing but the pseudonym is left."""
+    """When the personal data was erased, leaving only the pseudonym."""
 
     class Meta(AbstractUser.Meta):
         constraints = [
@@ -46,39 +49,39 @@ class User(AbstractUser):
                 Lower("email"),
                 condition=~models.Q(email=""),
                 name="one_account_per_email",
-                violation_error_message="Somebody else has this e-mail address.",
+                violation_error_message="Another user already has this email address.",
             ),
             models.CheckConstraint(
                 condition=models.Q(kind__in=UserKind.values), name="user_kind_is_known"
             ),
         ]
         permissions = [
-            ("manage_people", "Create people, teams and roles, and deactivate people"),
-            ("edit_policies", "Write and publish policies"),
-            ("view_whole_audit", "Read the audit log of every project"),
-            ("manage_privacy", "Erase personal data, hold it, and say how long it is kept"),
-            ("bar_everywhere", "Bar what was found to be bad in every project"),
-            ("manage_whole_calendar", "Set freezes and change windows for every project"),
+            ("manage_people", "Manage users, teams and roles"),
+            ("edit_policies", "Edit and publish policies"),
+            ("view_whole_audit", "View the audit log of all projects"),
+            ("manage_privacy", "Manage erasures, legal holds and retention"),
+            ("bar_everywhere", "Quarantine releases and versions in all projects"),
+            ("manage_whole_calendar", "Manage freezes and change windows for all projects"),
         ]
 
     @property
     def display_name(self) -> str:
-        """The name people know them by."""
+        """The full name, or the username if there is none."""
         return self.full_name or self.get_full_name() or self.username
 
     @property
     def is_person(self) -> bool:
-        """Only a person can sign."""
+        """Whether the account belongs to a human. Only humans can approve changes."""
         return self.kind == UserKind.PERSON
 
     @property
     def audit_stream(self) -> str:
-        """The stream of events about this account."""
+        """The audit stream of this account."""
         return f"account/{self.pseudonym}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry: the pseudonym only."""
+        """The identity of this account in an audit event: only the pseudonym."""
         return {"type": "account", "id": self.pseudonym, "label": self.pseudonym}
 
     @property
@@ -88,20 +91,20 @@ class User(AbstractUser):
 
 
 def the_portal() -> User:
-    """Return the account under which the portal itself acts (sweeps, carry-out, expiry)."""
+    """Return the account that Gatehouse itself acts as in periodic tasks, deployments and commands."""
     return User.objects.get(username=PORTAL_USERNAME)
 
 
 class IdentityKind(models.TextChoices):
-    """Where a name comes from."""
+    """The source of a linked identity."""
 
-    EMAIL = "email", "E-mail address"
-    SCM_LOGIN = "scm_login", "Login at the source host"
-    MLFLOW = "mlflow", "MLflow user name"
+    EMAIL = "email", "Email address"
+    SCM_LOGIN = "scm_login", "Git provider username"
+    MLFLOW = "mlflow", "MLflow username"
 
 
 class Identity(models.Model):
-    """A name under which a commit, a run or a model may carry this person as its author."""
+    """An email address or username that identifies a user as the author of commits, runs or models."""
 
     user = models.ForeignKey(User, models.PROTECT, related_name="identities")
     kind = models.CharField(max_length=10, choices=IdentityKind)
@@ -114,7 +117,7 @@ class Identity(models.Model):
                 "kind",
                 Lower("value"),
                 name="an_identity_is_one_person",
-                violation_error_message="Somebody else has this identity.",
+                violation_error_message="This identity is already linked to another account.",
             ),
         ]
 

@@ -22,8 +22,8 @@ class Rule:
 
     Attributes:
         key: differs whenever the rule could have a different effect.
-        permission: what it takes to change the rule itself.
-        held_on: where that permission is needed; empty for a portal permission.
+        permission: the permission needed to change the rule itself.
+        held_on: where that permission is needed; empty for a global permission.
     """
 
     key: Hashable

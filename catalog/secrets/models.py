@@ -79,12 +79,12 @@ class SecretBinding(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The stream of its events."""
+        """The audit stream of this binding."""
         return f"secret-binding/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an audit event."""
+        """The identity of this binding in an audit event."""
         return {"type": "secret-binding", "id": self.pk, "label": self.name}
 
     @property

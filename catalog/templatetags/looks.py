@@ -1,4 +1,4 @@
-"""How a state looks: a tone, an icon and words, so that no meaning rests on colour alone."""
+"""The color, icon and label of each status, so that meaning never depends on color alone."""
 
 from dataclasses import dataclass
 from typing import Final
@@ -6,9 +6,10 @@ from typing import Final
 
 @dataclass(frozen=True, slots=True)
 class Look:
-    """One state as people see it.
+    """How a status is displayed.
 
-    `tone` is a class in static/gatehouse/components.css, `icon` a symbol of the vendored sprite.
+    `tone` is a class in static/gatehouse/components.css, and `icon` is a symbol in the vendored
+    sprite.
     """
 
     tone: str
@@ -18,8 +19,8 @@ class Look:
 
 UNKNOWN_ICON: Final = "circle-dot"
 
-# The six tones: neutral (nothing to do), active (under way), warn (a person is needed),
-# good, bad (a definite no), unknown (could not tell). `failed` and `errored` differ on purpose.
+# Tones: neutral (no action needed), active (in progress), warn (needs attention), good, bad
+# (failed), unknown (could not be determined). `failed` and `errored` differ on purpose.
 LOOKS: Final[dict[str, Look]] = {
     # Change requests.
     "submitted": Look("neutral", "send", "Submitted"),
@@ -40,10 +41,10 @@ LOOKS: Final[dict[str, Look]] = {
     "errored": Look("unknown", "help-octagon", "Errored"),
     "aborted_by_freeze": Look("warn", "snowflake", "Aborted by freeze"),
     "rolled_back": Look("warn", "rotate-clockwise", "Rolled back"),
-    "goes_back": Look("warn", "arrow-back-up", "Goes back"),
+    "goes_back": Look("warn", "arrow-back-up", "Downgrade"),
     "commented": Look("neutral", "message", "Comment"),
     "asked": Look("warn", "help-circle", "Question"),
-    "changes_asked": Look("warn", "pencil", "Changes asked for"),
+    "changes_asked": Look("warn", "pencil", "Changes requested"),
     # Gate and evidence outcomes.
     "pass": Look("good", "check", "Pass"),
     "warn": Look("warn", "alert-triangle", "Warning"),
@@ -51,64 +52,64 @@ LOOKS: Final[dict[str, Look]] = {
     "error": Look("unknown", "alert-circle", "Error"),
     "inconclusive": Look("unknown", "help-circle", "Inconclusive"),
     "waived": Look("warn", "certificate", "Waived"),
-    # What a check after a change says.
-    "holds": Look("good", "check", "Holds"),
-    "broken": Look("bad", "x", "Does not hold"),
-    # Messages.
+    # Post-deploy checks.
+    "holds": Look("good", "check", "Passed"),
+    "broken": Look("bad", "x", "Failed"),
+    # Notifications.
     "sent": Look("good", "send", "Sent"),
-    "not_needed": Look("neutral", "circle-minus", "Not needed any more"),
-    "given_up": Look("bad", "circle-x", "Given up"),
-    # Steps of a deployment.
+    "not_needed": Look("neutral", "circle-minus", "No longer needed"),
+    "given_up": Look("bad", "circle-x", "Delivery failed"),
+    # Deployment steps.
     "waiting": Look("neutral", "circle-dashed", "Waiting"),
-    "current": Look("active", "hand-stop", "Waits for people"),
+    "current": Look("active", "hand-stop", "Action required"),
     "running": Look("active", "loader-2", "Running"),
     "done": Look("good", "check", "Done"),
     "skipped": Look("neutral", "circle-minus", "Skipped"),
-    # What runs, against what was approved.
-    "as_approved": Look("good", "shield-check", "As approved"),
+    # Live state compared with the approved state.
+    "as_approved": Look("good", "shield-check", "In sync"),
     "not_approved": Look("bad", "shield-x", "Not approved"),
-    "astray": Look("bad", "shield-x", "Not as approved"),
-    "not_seen": Look("unknown", "eye-off", "Not seen"),
+    "astray": Look("bad", "shield-x", "Drift detected"),
+    "not_seen": Look("unknown", "eye-off", "Not observed"),
     "partly_verified": Look("unknown", "help-octagon", "Not fully verified"),
-    "compared": Look("good", "shield-check", "Compared by digest"),
+    "compared": Look("good", "shield-check", "Digest verified"),
     "address_pinned": Look("good", "shield-check", "Pinned to a commit"),
     "digest_unverified": Look("unknown", "help-octagon", "Digest not verified"),
     "not_compared": Look("unknown", "eye-off", "Not compared"),
     "not_applied": Look("neutral", "circle-minus", "Not applied"),
-    "in_doubt": Look("unknown", "help-octagon", "Not certain"),
+    "in_doubt": Look("unknown", "help-octagon", "Unknown state"),
     "empty": Look("neutral", "circle-dashed", "Nothing deployed"),
-    "serving": Look("good", "server", "Serves now"),
+    "serving": Look("good", "server", "Serving"),
     "replaced": Look("neutral", "history", "Replaced"),
     # Rows of a comparison.
     "added": Look("good", "plus", "Added"),
     "removed": Look("bad", "minus", "Removed"),
     "changed": Look("active", "arrows-diff", "Changed"),
     "unchanged": Look("neutral", "equal", "Unchanged"),
-    "unknown": Look("unknown", "help-circle", "Cannot be said"),
-    # Policies, tokens, accounts, memberships, signatures.
+    "unknown": Look("unknown", "help-circle", "Unknown"),
+    # Policies, tokens, accounts, memberships and approvals.
     "draft": Look("neutral", "pencil", "Draft"),
     "published": Look("neutral", "book", "Published"),
     "retired": Look("neutral", "circle-off", "Retired"),
     "active": Look("good", "circle-check", "Active"),
     "inactive": Look("neutral", "user-off", "Deactivated"),
     "revoked": Look("bad", "ban", "Revoked"),
-    "sealed": Look("good", "lock", "Sealed"),
-    "barred": Look("bad", "ban", "Barred"),
+    "sealed": Look("good", "lock", "Created"),
+    "barred": Look("bad", "ban", "Quarantined"),
     "locked": Look("warn", "lock", "Locked"),
     "frozen": Look("warn", "snowflake", "Frozen"),
-    "overridden": Look("warn", "urgent", "Let through"),
-    "voided": Look("neutral", "eraser", "Voided"),
+    "overridden": Look("warn", "urgent", "Overridden"),
+    "voided": Look("neutral", "eraser", "Invalidated"),
     "recorded": Look("neutral", "point-filled", "Recorded"),
     "witnessed": Look("good", "certificate", "Witnessed"),
     # Erasures and legal holds.
-    "requested": Look("warn", "users", "Waits for a second person"),
-    "confirmed": Look("active", "hourglass", "Waits to be carried out"),
-    "erased": Look("active", "eraser", "Erased, the receipt follows"),
+    "requested": Look("warn", "users", "Awaiting confirmation"),
+    "confirmed": Look("active", "hourglass", "Queued"),
+    "erased": Look("active", "eraser", "Erased, receipt pending"),
     "proven": Look("good", "file-certificate", "Erased"),
-    "held": Look("warn", "gavel", "Held"),
+    "held": Look("warn", "gavel", "On legal hold"),
     "ended": Look("neutral", "circle-off", "Ended"),
-    "lifted": Look("neutral", "circle-off", "Lifted"),
-    # Kinds of change request.
+    "lifted": Look("neutral", "circle-off", "Removed"),
+    # Change request types.
     "promotion": Look("neutral", "transfer", "Promotion"),
     "rollback": Look("warn", "arrow-back-up", "Rollback"),
     "emergency": Look("bad", "urgent", "Emergency"),
@@ -121,6 +122,6 @@ LOOKS: Final[dict[str, Look]] = {
 
 
 def look_of(state: str) -> Look:
-    """The look of a state; a state this table does not know is shown by its own name, neutrally."""
-    found = LOOKS.get(state)
-    return found or Look("neutral", UNKNOWN_ICON, state.replace("_", " ").capitalize())
+    """Return the style of a status. Unknown statuses get a neutral style with their name as the label."""
+    style = LOOKS.get(state)
+    return style or Look("neutral", UNKNOWN_ICON, state.replace("_", " ").capitalize())

@@ -1,4 +1,4 @@
-"""Template tags and filters every page shares; the components in templates/components/ use them."""
+"""Shared template tags and filters, used by the components in templates/components/."""
 
 import hashlib
 import re
@@ -28,7 +28,10 @@ CHOICE_GROUPS: Final = (forms.RadioSelect, forms.CheckboxSelectMultiple)
 @register.simple_tag
 @cache
 def icon(name: str, css_class: str = "") -> SafeString:
-    """Draw a symbol of the sprite, hidden from screen readers: the words beside it carry the meaning."""
+    """Render a sprite icon.
+
+    It is hidden from screen readers, because the adjacent text conveys its meaning.
+    """
     return format_html(
         '<svg class="gh-icon {}" aria-hidden="true" focusable="false"><use href="{}#{}"></use></svg>',
         css_class,
@@ -39,25 +42,25 @@ def icon(name: str, css_class: str = "") -> SafeString:
 
 @register.filter
 def look(state: object) -> Look:
-    """Tone, icon and label of a state, see looks.py."""
+    """Return the tone, icon and label of a status."""
     return look_of(str(state or ""))
 
 
 @register.filter
 def short_digest(digest: object) -> str:
-    """The first twelve hexadecimal digits, without the algorithm: `sha256:9f86d0…` → `9f86d081884c`."""
+    """Return the first twelve hexadecimal digits: `sha256:9f86d0…` becomes `9f86d081884c`."""
     return str(digest or "").rpartition(":")[2][:SHORT_DIGEST]
 
 
 @register.filter
 def digest_algorithm(digest: object) -> str:
-    """What stands before the colon of a digest, or nothing."""
+    """Return the digest's algorithm prefix, or an empty string."""
     return str(digest or "").rpartition(":")[0]
 
 
 @register.filter
 def initials(name: object) -> str:
-    """At most two letters for an avatar: first and last word."""
+    """Return the initials of the first and last word, for an avatar."""
     words = _called(name).replace("-", " ").replace("_", " ").split()
     letters = [word[0] for word in (words[:1] + words[1:][-1:])]
     return "".join(letters).upper()
@@ -65,66 +68,66 @@ def initials(name: object) -> str:
 
 @register.filter
 def hue(name: object) -> int:
-    """A number from 0 to 5 that stays the same for a name; colours avatars, carries no meaning."""
+    """Return a stable avatar color index from 0 to 5 for a name."""
     return hashlib.sha256(_called(name).encode()).digest()[0] % AVATAR_HUES
 
 
 def _called(name: object) -> str:
-    """Return the name without what stands behind it, such as ``(away until Monday)``."""
+    """Remove a parenthesized suffix such as ``(away until Monday)``."""
     return str(name or "").partition(" (")[0]
 
 
 @register.filter
 def utc_iso(moment: object) -> str:
-    """A moment in the form a `datetime` attribute takes, in UTC; a naive one is taken as UTC."""
+    """Format a timestamp in UTC for a `datetime` attribute. Naive values are treated as UTC."""
     if isinstance(moment, datetime):
         return _in_utc(moment).strftime("%Y-%m-%dT%H:%M:%SZ")
     return moment.isoformat() if isinstance(moment, date) else ""
 
 
 @register.filter
-def moment(when: object) -> str:
-    """A moment where the reader is: `23 Nov 2026, 15:05 CET`; a date without the time."""
-    if isinstance(when, datetime):
-        return zones.in_words(_in_utc(when))
-    return f"{when.day} {when:%b %Y}" if isinstance(when, date) else ""
+def moment(value: object) -> str:
+    """Format a timestamp in the user's time zone, such as `23 Nov 2026, 15:05 CET`, or a plain date."""
+    if isinstance(value, datetime):
+        return zones.in_words(_in_utc(value))
+    return f"{value.day} {value:%b %Y}" if isinstance(value, date) else ""
 
 
 @register.filter
-def day(when: object) -> str:
-    """The day of a moment where the reader is: `23 Nov 2026`."""
-    return moment(timezone.localdate(when) if isinstance(when, datetime) else when)
+def day(value: object) -> str:
+    """Format the date of a timestamp in the user's time zone, such as `23 Nov 2026`."""
+    return moment(timezone.localdate(value) if isinstance(value, datetime) else value)
 
 
 @register.filter
-def moment_in_full(when: object) -> str:
-    """A moment where the reader is, and the same in UTC, as the log and the API have it."""
-    here = moment(when)
+def moment_in_full(value: object) -> str:
+    """Format a timestamp in both the user's time zone and UTC, which the audit log and the API use."""
+    local = moment(value)
     with timezone.override(UTC):
-        there = moment(when)
-    return here if here == there else f"{here}, which is {there}"
+        utc = moment(value)
+    return local if local == utc else f"{local} ({utc})"
 
 
 @register.filter(is_safe=True)
-def own_times(sentence: object) -> str:
-    """A sentence of ours with its moments where the reader is."""
-    return zones.with_own_times(str(sentence or ""))
+def own_times(message: object) -> str:
+    """Convert the UTC timestamps in a message to the user's time zone."""
+    return zones.with_own_times(str(message or ""))
 
 
 @register.filter
-def linked(sentence: object) -> SafeString:
-    """Return a sentence in which every change request that it names is a link."""
-    return mark_safe(_REQUEST.sub(_link, conditional_escape(str(sentence))))  # noqa: S308 -- escaped before
+def linked(message: object) -> SafeString:
+    """Escape a message and link every change request number in it."""
+    return mark_safe(_REQUEST.sub(_link, conditional_escape(str(message))))  # noqa: S308 -- escaped first
 
 
-def _link(named: re.Match[str]) -> str:
-    page = reverse("portal:change-request", args=[int(named[1])])
-    return format_html('<a href="{}">{}</a>', page, named[0])
+def _link(match: re.Match[str]) -> str:
+    url = reverse("portal:change-request", args=[int(match[1])])
+    return format_html('<a href="{}">{}</a>', url, match[0])
 
 
 @register.filter
 def since(moment: object) -> str:
-    """How long ago, coarsely: `3 days`; for durations of a state, next to the exact time."""
+    """Format the approximate time since a timestamp, such as `3 days`."""
     if not isinstance(moment, datetime):
         return ""
     return duration(timezone.now() - _in_utc(moment))
@@ -132,7 +135,7 @@ def since(moment: object) -> str:
 
 @register.filter
 def duration(length: object) -> str:
-    """A length of time (a timedelta, or a number of seconds) in its two largest units."""
+    """Format a timedelta or a number of seconds, using at most two units."""
     if isinstance(length, (int, float)):
         length = timedelta(seconds=length)
     if not isinstance(length, timedelta):
@@ -150,54 +153,56 @@ def duration(length: object) -> str:
 
 @register.filter
 def pips(given: object, required: object) -> list[bool]:
-    """One entry per required signature, true where it is given: drawn as filled and empty circles."""
+    """Return one boolean per required approval, true if given. Rendered as filled and empty circles."""
     have, need = _count(given), _count(required)
     return [position < have for position in range(need)]
 
 
 @register.simple_tag
 def widget(field: forms.BoundField) -> SafeString:
-    """Render a form field's control with the classes of its kind.
+    """Render a field's widget with the CSS classes for its type.
 
-    Django itself ties the help text and the errors to the control by aria-describedby.
+    Django links the help text and errors to the widget with aria-describedby.
     """
     return field.as_widget(attrs={"class": _control_class(field)})
 
 
 @register.simple_tag
 def initial_value(field: forms.BoundField) -> SafeString:
-    """Send along what a field began with, so that its form knows whether somebody changed it."""
+    """Render the initial value as a hidden input, so that the form can detect changes."""
     return field.as_hidden(only_initial=True)
 
 
 @register.filter
 def is_choice_box(field: forms.BoundField) -> bool:
-    """Whether the label belongs after the control, as with a single checkbox."""
+    """Return whether the field is a single checkbox, whose label follows the input."""
     return isinstance(field.field.widget, forms.CheckboxInput)
 
 
 @register.filter
 def is_choice_group(field: forms.BoundField) -> bool:
-    """Whether the control is a group that wants a fieldset and a legend instead of a label."""
+    """Return whether the field is a group that needs a fieldset and legend instead of a label."""
     return isinstance(field.field.widget, CHOICE_GROUPS)
 
 
 def _control_class(field: forms.BoundField) -> str:
     control = field.field.widget
-    own = str(control.attrs.get("class", ""))
+    own_classes = str(control.attrs.get("class", ""))
     if isinstance(control, CHOICE_GROUPS):
-        return own  # Django gives a group's class to its box as well as to each control.
+        return (
+            own_classes  # Django applies a group's class to the container as well as to each input.
+        )
     if isinstance(control, forms.CheckboxInput):
-        kind = "form-check-input"
+        base_class = "form-check-input"
     elif isinstance(control, forms.Select):
-        kind = "form-select"
+        base_class = "form-select"
     else:
-        kind = "form-control"
-    return " ".join(filter(None, [kind, "is-invalid" if field.errors else "", own]))
+        base_class = "form-control"
+    return " ".join(filter(None, [base_class, "is-invalid" if field.errors else "", own_classes]))
 
 
-def _in_utc(moment: datetime) -> datetime:
-    return moment.replace(tzinfo=UTC) if timezone.is_naive(moment) else moment.astimezone(UTC)
+def _in_utc(value: datetime) -> datetime:
+    return value.replace(tzinfo=UTC) if timezone.is_naive(value) else value.astimezone(UTC)
 
 
 def _count(amount: object) -> int:

@@ -1,4 +1,4 @@
-"""Who is away: one's own absences, those in a project, and who can sign meanwhile."""
+"""Pages for a user's own absences, and for a project's absences and delegates."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
@@ -23,7 +23,7 @@ from catalog.views.projects import ProjectPage
 
 @dataclass(frozen=True)
 class Role:
-    """One role of somebody who is away, and who has it meanwhile."""
+    """One role of an absent user, the other users who have it, and its delegate."""
 
     membership: Membership
     others: list[str]
@@ -32,35 +32,42 @@ class Role:
 
 @dataclass(frozen=True)
 class Away:
-    """One absence with the roles that it concerns."""
+    """An absence and the roles that it affects."""
 
     absence: Absence
     roles: list[Role]
 
 
 def away_in(absences: Iterable[Absence], memberships: Iterable[Membership]) -> list[Away]:
-    """Return the absences with who else has each role; ``memberships`` are those of the projects."""
+    """Return each absence with the cover for its roles. ``memberships`` are all those of the projects."""
     by_person: Mapping[int, list[Membership]] = defaultdict(list)
-    same: Mapping[tuple[int, int], dict[str, None]] = defaultdict(dict)
+    names_by_role: Mapping[tuple[int, int], dict[str, None]] = defaultdict(dict)
     absences = list(absences)
-    gone = {each.person_id for each in absences}
-    for each in memberships:
-        if each.user_id is not None:
-            by_person[each.user_id].append(each)
-        members = each.team.members.all() if each.team else [each.user]
+    absent_ids = {absence.person_id for absence in absences}
+    for membership in memberships:
+        if membership.user_id is not None:
+            by_person[membership.user_id].append(membership)
+        members = membership.team.members.all() if membership.team else [membership.user]
         for person in members:
-            if person and person.pk not in gone:
-                same[each.project_id, each.role_id][person.display_name] = None
+            if person and person.pk not in absent_ids:
+                names_by_role[membership.project_id, membership.role_id][person.display_name] = None
     return [
         Away(
             absence,
             [
                 Role(
-                    each,
-                    list(same[each.project_id, each.role_id]),
-                    next((d for d in absence.deputies.all() if d.stands_for_id == each.pk), None),
+                    own_membership,
+                    list(names_by_role[own_membership.project_id, own_membership.role_id]),
+                    next(
+                        (
+                            delegation
+                            for delegation in absence.deputies.all()
+                            if delegation.stands_for_id == own_membership.pk
+                        ),
+                        None,
+                    ),
                 )
-                for each in by_person[absence.person_id]
+                for own_membership in by_person[absence.person_id]
             ],
         )
         for absence in absences
@@ -68,9 +75,11 @@ def away_in(absences: Iterable[Absence], memberships: Iterable[Membership]) -> l
 
 
 def roles_in(projects: Any) -> Any:
-    """Return the roles in force there, with whoever has them."""
-    live = Membership.objects.live().filter(project__in=projects)
-    return live.select_related("user", "team", "role", "project").prefetch_related("team__members")
+    """Return the active memberships of the projects, with their users and teams."""
+    memberships = Membership.objects.live().filter(project__in=projects)
+    return memberships.select_related("user", "team", "role", "project").prefetch_related(
+        "team__members"
+    )
 
 
 class MyAbsencesPage(Page):
@@ -79,17 +88,17 @@ class MyAbsencesPage(Page):
     template_name = "catalog/absences.html"
 
     def context(self) -> dict[str, Any]:
-        """List one's own that go on or are to come, with who can sign instead."""
-        mine = Absence.objects.ahead().filter(person=self.caller)
-        own = Q(memberships__user=self.caller, memberships__ended_at=None)
-        projects = Project.objects.filter(own)
-        away = away_in(
-            mine.prefetch_related("deputies__person"), roles_in(projects) if mine else ()
+        """List the user's current and upcoming absences, and who can approve instead."""
+        own_absences = Absence.objects.ahead().filter(person=self.caller)
+        is_member = Q(memberships__user=self.caller, memberships__ended_at=None)
+        projects = Project.objects.filter(is_member)
+        covers = away_in(
+            own_absences.prefetch_related("deputies__person"),
+            roles_in(projects) if own_absences else (),
         )
-        return {"away": away, "form": AbsenceForm()}
+        return {"away": covers, "form": AbsenceForm()}
 
     def back(self) -> str:
-        """Return the address of this page."""
         return reverse("catalog:my-absences")
 
 
@@ -99,63 +108,62 @@ class AnnounceAbsence(PageAction, MyAbsencesPage):
     form_class: ClassVar[type[forms.Form] | None] = AbsenceForm
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Say it."""
         announce_absence(self.caller, **fields, by=self.caller)
-        return "Your absence is shown wherever somebody would wait for your signature."
+        return "Absence saved. It is shown on requests that need your approval."
 
 
 class EndMyAbsence(PageAction, MyAbsencesPage):
     """``/account/absences/<pk>/end/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """End it now."""
-        mine = Absence.objects.filter(person=self.caller)
-        end_absence(get_object_or_404(mine, pk=self.kwargs["pk"]), by=self.caller)
-        return "The absence has ended."
+        own_absences = Absence.objects.filter(person=self.caller)
+        end_absence(get_object_or_404(own_absences, pk=self.kwargs["pk"]), by=self.caller)
+        return "Absence ended."
 
 
 class ProjectAbsencesPage(ProjectPage):
-    """``/projects/<slug>/absences/``: who of the project is away, and who has their role meanwhile."""
+    """``/projects/<slug>/absences/``: absent members and their delegates."""
 
     template_name = "catalog/project_absences.html"
     tab = "catalog:project-members"
 
     def away(self) -> list[Away]:
-        """Return the absences of those who have a role here."""
+        """Return the absences of the project's members."""
         roles = list(roles_in([self.project]))
-        people = {each.user_id for each in roles if each.user_id}
-        people |= {member.pk for each in roles if each.team for member in each.team.members.all()}
-        absences = Absence.objects.ahead().filter(person__in=people).select_related("person")
+        member_ids = {role.user_id for role in roles if role.user_id}
+        member_ids |= {
+            member.pk for role in roles if role.team for member in role.team.members.all()
+        }
+        absences = Absence.objects.ahead().filter(person__in=member_ids).select_related("person")
         return away_in(absences.prefetch_related("deputies__person"), roles)
 
     def context(self) -> dict[str, Any]:
-        """List them, and let whoever gives roles name deputies."""
-        away = self.away()
+        """List the absences, with the delegate form for users who manage members."""
+        covers = self.away()
         return {
             **super().context(),
-            "away": away,
-            "form": self.deputy_form(away)
+            "away": covers,
+            "form": self.deputy_form(covers)
             if self.permissions.may(Permission.MANAGE_MEMBERS)
             else None,
         }
 
-    def deputy_form(self, away: Iterable[Away], data: Any = None) -> DeputyForm:
-        """Return the form with the roles that have no deputy yet."""
+    def deputy_form(self, covers: Iterable[Away], data: Any = None) -> DeputyForm:
+        """Return the form for the roles that have no delegate yet."""
         return DeputyForm(
             data,
             roles=[
                 (
-                    f"{each.absence.pk}-{role.membership.pk}",
-                    f"{each.absence.person.display_name}, {role.membership.role.title}",
+                    f"{cover.absence.pk}-{role.membership.pk}",
+                    f"{cover.absence.person.display_name}, {role.membership.role.title}",
                 )
-                for each in away
-                for role in each.roles
+                for cover in covers
+                for role in cover.roles
                 if role.deputy is None
             ],
         )
 
     def back(self) -> str:
-        """Return the address of this page."""
         return reverse("catalog:project-absences", args=[self.project.slug])
 
 
@@ -163,19 +171,17 @@ class NameDeputy(PageAction, ProjectAbsencesPage):
     """``/projects/<slug>/absences/deputy/``."""
 
     def form(self, data: Any = None) -> forms.Form:
-        """Return the form for this project."""
         return self.deputy_form(self.away(), data)
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Name who has the role meanwhile."""
         absence, _, membership = fields["role"].partition("-")
         person = User.objects.filter(username=fields["person"]).first()
         if person is None:
-            raise InvalidInput.of("person", "There is no such account.")
-        made = name_deputy(
+            raise InvalidInput.of("person", "No account has this username.")
+        delegation = name_deputy(
             Absence.objects.get(pk=absence),
             Membership.objects.select_related("project", "role").get(pk=membership),
             person=person,
             by=self.caller,
         )
-        return f"{made.person.display_name} has the role while it is needed, and no longer."
+        return f"{delegation.person.display_name} is the delegate for this role during the absence."

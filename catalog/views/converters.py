@@ -1,9 +1,9 @@
-"""Parts of addresses."""
+"""URL path converters for pages."""
 
 from django.urls.converters import StringConverter
 
 
 class UsernameConverter(StringConverter):
-    """A user name; what none can be is 404, not an error."""
+    """Matches only valid usernames, so that any other value returns 404."""
 
     regex = r"[\w.@+-]{1,150}"

@@ -1,4 +1,4 @@
-"""Who has which role in a project, and what that lets them do where."""
+"""Pages for a project's members and their effective permissions."""
 
 from collections import defaultdict
 from collections.abc import Sequence
@@ -26,12 +26,12 @@ from catalog.views.paging import slice_of
 from catalog.views.projects import ProjectPage
 
 VERBS: Final = {
-    Permission.SUBMIT_CHANGE.codename: "asks",
-    Permission.APPROVE_CHANGE.codename: "signs",
-    Permission.DEPLOY.codename: "deploys",
-    Permission.ACTIVATE_POLICY.codename: "chooses the policy",
+    Permission.SUBMIT_CHANGE.codename: "Request",
+    Permission.APPROVE_CHANGE.codename: "Approve",
+    Permission.DEPLOY.codename: "Deploy",
+    Permission.ACTIVATE_POLICY.codename: "Activate policy",
 }
-"""One word per verb on an environment, in the order in which they are shown."""
+"""Short labels for environment permissions, in display order."""
 
 
 class MembersPage(ProjectPage):
@@ -41,24 +41,23 @@ class MembersPage(ProjectPage):
     tab = "catalog:project-members"
 
     def context(self) -> dict[str, Any]:
-        """List the roles that are in force."""
-        roles = (
+        """List the active memberships."""
+        memberships = (
             Membership.objects.filter(project=self.project)
             .live()
             .select_related("user", "team", "role", "created_by")
             .prefetch_related("environments")
         )
-        may_manage = self.permissions.may(Permission.MANAGE_MEMBERS)
+        can_manage = self.permissions.may(Permission.MANAGE_MEMBERS)
         return {
             **super().context(),
-            "members": slice_of(roles, self.request, descending=True),
-            "may_manage": may_manage,
-            "may_review": may_manage or self.permissions.may(Permission.VIEW_AUDIT),
-            "form": GiveRoleForm(self.project) if may_manage else None,
+            "members": slice_of(memberships, self.request, descending=True),
+            "may_manage": can_manage,
+            "may_review": can_manage or self.permissions.may(Permission.VIEW_AUDIT),
+            "form": GiveRoleForm(self.project) if can_manage else None,
         }
 
     def back(self) -> str:
-        """Return the address of this page."""
         return reverse("catalog:project-members", args=[self.project.slug])
 
 
@@ -66,11 +65,9 @@ class GiveRole(PageAction, MembersPage):
     """``/projects/<slug>/members/give/``."""
 
     def form(self, data: Any = None) -> forms.Form:
-        """Return the form for this project."""
         return GiveRoleForm(self.project, data)
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Give the role."""
         membership = give_membership(
             self.project,
             role=fields["role"],
@@ -80,40 +77,39 @@ class GiveRole(PageAction, MembersPage):
             expires_at=fields["expires_at"],
             by=self.caller,
         )
-        return f"The role {membership.role} in {self.project} is given to {membership.holder_name}."
+        return f"Assigned the role {membership.role} in {self.project} to {membership.holder_name}."
 
 
 class EndRole(PageAction, MembersPage):
     """``/projects/<slug>/members/<pk>/end/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """End the role, and what it allowed, now."""
-        mine = Membership.objects.filter(project=self.project).select_related(
+        memberships = Membership.objects.filter(project=self.project).select_related(
             "user", "team", "role"
         )
-        membership = get_object_or_404(mine, pk=self.kwargs["pk"])
+        membership = get_object_or_404(memberships, pk=self.kwargs["pk"])
         end_membership(membership, by=self.caller)
         return (
-            f"The role {membership.role} of {membership.holder_name} in {self.project} has ended."
+            f"Removed the role {membership.role} in {self.project} from {membership.holder_name}."
         )
 
 
 @dataclass(frozen=True)
 class Reach:
-    """What one account may do, environment by environment."""
+    """One account's permission labels for each environment."""
 
     account: User
     verbs: Sequence[Sequence[str]]
 
 
 class ReachPage(ProjectPage):
-    """``/projects/<slug>/members/reach/``: who may ask, sign and deploy where, from the grants themselves."""
+    """``/projects/<slug>/members/reach/``: effective permissions per environment, read from the grants."""
 
     template_name = "catalog/members_reach.html"
     tab = "catalog:project-members"
 
     def context(self) -> dict[str, Any]:
-        """List everybody who may do something on an environment of the project."""
+        """List all accounts with a permission on one of the project's environments."""
         environments = list(self.project.environments.in_use().order_by("position"))
         grants = EnvironmentUserObjectPermission.objects.filter(
             Q(expires_at=None) | Q(expires_at__gt=timezone.now()),
@@ -121,32 +117,36 @@ class ReachPage(ProjectPage):
             permission__codename__in=list(VERBS),
             user__is_active=True,
         )
-        holders = User.objects.filter(Exists(grants.filter(user=OuterRef("pk"))))
-        people = slice_of(holders, self.request, key="username")
+        users = User.objects.filter(Exists(grants.filter(user=OuterRef("pk"))))
+        accounts = slice_of(users, self.request, key="username")
         return {
             **super().context(),
             "environments": environments,
-            "people": people,
-            "rows": _reach_of(people.rows, environments, grants),
+            "people": accounts,
+            "rows": _reach_of(accounts.rows, environments, grants),
         }
 
 
 def _reach_of(
-    people: Sequence[User], environments: Sequence[Environment], grants: Any
+    accounts: Sequence[User], environments: Sequence[Environment], grants: Any
 ) -> list[Reach]:
     granted: dict[tuple[int, int], set[str]] = defaultdict(set)
-    found = grants.filter(user__in=people)
-    for user, place, verb in found.values_list(
+    user_grants = grants.filter(user__in=accounts)
+    for user, environment_id, codename in user_grants.values_list(
         "user_id", "content_object_id", "permission__codename"
     ):
-        granted[user, place].add(verb)
+        granted[user, environment_id].add(codename)
     return [
         Reach(
-            one,
+            account,
             [
-                [VERBS[verb] for verb in VERBS if verb in granted[one.pk, place.pk]]
-                for place in environments
+                [
+                    VERBS[codename]
+                    for codename in VERBS
+                    if codename in granted[account.pk, environment.pk]
+                ]
+                for environment in environments
             ],
         )
-        for one in people
+        for account in accounts
     ]

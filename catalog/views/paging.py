@@ -1,4 +1,4 @@
-"""Lists by keyset: the same cost at any depth, and no row twice or missed while others are added."""
+"""Keyset pagination: constant cost at any depth, and stable while rows are inserted."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -15,7 +15,7 @@ PAGE_SIZE = 50
 
 @dataclass(frozen=True)
 class Slice(Generic[Row]):
-    """One page of a list, and the addresses of the pages beside it, empty where there is none."""
+    """One page of rows and the URLs of the adjacent pages, which are empty at either end."""
 
     rows: list[Row]
     before_url: str = ""
@@ -31,22 +31,24 @@ def slice_of(
     size: int = PAGE_SIZE,
     read: Callable[["QuerySet[Row]"], list[Any]] = list,
 ) -> Slice[Row]:
-    """Return the page that ``?after=`` or ``?before=`` asks for, with one query.
+    """Return the page selected by ``?after=`` or ``?before=``. Runs one query.
 
-    ``key`` is a column that no two rows share; a key in the address that does not fit it starts anew.
-    ``read`` makes the rows, where a page wants others than the model's instances; they have the key as well.
+    ``key`` must be a unique column. An invalid cursor returns the first page. ``load_rows`` can
+    build objects other than model instances, which must also have the key attribute.
     """
     after, before = (_asked(queryset, request, name, key) for name in ("after", "before"))
     backwards = before is not None and after is None
     start = before if backwards else after
-    rising = descending == backwards
+    ascending = descending == backwards
     if start is not None:
-        queryset = queryset.filter(**{f"{key}__{'gt' if rising else 'lt'}": start})
-    rows = read(queryset.order_by(key if rising else f"-{key}")[: size + 1])
-    more, rows = len(rows) > size, rows[:size]
+        queryset = queryset.filter(**{f"{key}__{'gt' if ascending else 'lt'}": start})
+    rows = read(queryset.order_by(key if ascending else f"-{key}")[: size + 1])
+    has_more, rows = len(rows) > size, rows[:size]
     if backwards:
         rows.reverse()
-    has_after, has_before = (start is not None, more) if backwards else (more, start is not None)
+    has_after, has_before = (
+        (start is not None, has_more) if backwards else (has_more, start is not None)
+    )
     return Slice(
         rows,
         before_url=_address(request, "before", rows[0], key) if rows and has_before else "",
@@ -55,17 +57,17 @@ def slice_of(
 
 
 def _asked(queryset: QuerySet[Any], request: HttpRequest, name: str, key: str) -> Any:
-    typed = request.GET.get(name)
-    if not typed:
+    raw_value = request.GET.get(name)
+    if not raw_value:
         return None
     options = queryset.model._meta
     field = options.pk if key == "pk" else options.get_field(key)
     is_number = not field.empty_strings_allowed
-    checked = (
+    form_field = (
         forms.IntegerField(min_value=0, max_value=2**63 - 1) if is_number else forms.CharField()
     )
     try:
-        return checked.clean(typed)
+        return form_field.clean(raw_value)
     except forms.ValidationError:
         return None
 

@@ -1,4 +1,4 @@
-"""People: who there is, who they are elsewhere, what they may do where."""
+"""The user list and user detail pages."""
 
 from typing import Any
 
@@ -25,17 +25,20 @@ SEES_PRIVACY = (PortalPermission.MANAGE_PRIVACY, PortalPermission.VIEW_WHOLE_AUD
 Crumbs = list[tuple[str, str]]
 
 
-def people_crumbs(*below: str) -> Crumbs:
-    """Return the way to a page about people; ``below`` is ``"teams"`` or ``"roles"``."""
-    names = ("people", *below)
-    return [(name.capitalize(), reverse(f"catalog:{name}")) for name in names]
+def people_crumbs(*sections: str) -> Crumbs:
+    """Return the breadcrumbs for user pages. ``sections`` is ``"teams"`` or ``"roles"``."""
+    names = ("people", *sections)
+    return [
+        ("Users" if name == "people" else name.capitalize(), reverse(f"catalog:{name}"))
+        for name in names
+    ]
 
 
 def people_tabs(current: str, caller: User) -> list[dict[str, Any]]:
-    """Return the tabs of everything about people that the caller may see."""
-    tabs = [("People", "people"), ("Teams", "teams"), ("Roles", "roles")]
-    if any(allowed_portal(caller, each) for each in SEES_PRIVACY):
-        tabs.append(("Personal data", "privacy"))
+    """Return the user management tabs that the caller can see."""
+    tabs = [("Users", "people"), ("Teams", "teams"), ("Roles", "roles")]
+    if any(allowed_portal(caller, permission) for permission in SEES_PRIVACY):
+        tabs.append(("Privacy", "privacy"))
     return [
         {"label": label, "url": reverse(f"catalog:{name}"), "is_current": name == current}
         for label, name in tabs
@@ -48,14 +51,14 @@ class PeoplePage(Page):
     template_name = "catalog/people.html"
 
     def context(self) -> dict[str, Any]:
-        """List the people, by user name."""
-        asked = PeopleFilter(self.request.GET or None)
-        people = User.objects.filter(kind=UserKind.PERSON)
-        if asked.is_bound:
-            people = _matching(people, asked)
+        """List users by username."""
+        filter_form = PeopleFilter(self.request.GET or None)
+        users = User.objects.filter(kind=UserKind.PERSON)
+        if filter_form.is_bound:
+            users = _matching(users, filter_form)
         return {
-            "people": slice_of(_with_roles(people, self.caller), self.request, key="username"),
-            "filter": asked,
+            "people": slice_of(_with_roles(users, self.caller), self.request, key="username"),
+            "filter": filter_form,
             "tabs": people_tabs("people", self.caller),
             "may_manage": allowed_portal(self.caller, PortalPermission.MANAGE_PEOPLE),
         }
@@ -68,25 +71,26 @@ class PersonPage(Page):
 
     @cached_property
     def person(self) -> User:
-        """Whom the address names."""
-        people = User.objects.filter(kind=UserKind.PERSON)
-        return get_object_or_404(people, username=self.kwargs["username"])
+        """The user in the URL."""
+        users = User.objects.filter(kind=UserKind.PERSON)
+        return get_object_or_404(users, username=self.kwargs["username"])
 
     def back(self) -> str:
-        """Return the address of this page."""
         return reverse("catalog:person", args=[self.person.username])
 
     def context(self) -> dict[str, Any]:
-        """Show the person; what concerns only them and those who manage people only to these."""
-        person = get_object_or_404(User, pk=self.person.pk)  # as it is after a refused action, too
-        may_manage = allowed_portal(self.caller, PortalPermission.MANAGE_PEOPLE)
+        """Show the profile. Private details are visible only to that user and to user managers."""
+        person = get_object_or_404(
+            User, pk=self.person.pk
+        )  # reload, in case a failed action modified the instance
+        can_manage = allowed_portal(self.caller, PortalPermission.MANAGE_PEOPLE)
         context = {
             "crumbs": people_crumbs(),
             "person": person,
             "memberships": memberships_of(person, self.caller),
             "teams": person.teams.all(),
-            "concerned": may_manage or person.pk == self.caller.pk,
-            "may_manage": may_manage and (administers(self.caller) or not person.is_superuser),
+            "concerned": can_manage or person.pk == self.caller.pk,
+            "may_manage": can_manage and (administers(self.caller) or not person.is_superuser),
             "may_administer": administers(self.caller),
             "is_self": person.pk == self.caller.pk,
             "may_erase": allowed_portal(self.caller, PortalPermission.MANAGE_PRIVACY),
@@ -111,20 +115,20 @@ class PersonPage(Page):
 
 
 class AccountByPseudonym(Page):
-    """``/accounts/-/<pseudonym>/``: what an audit event names, by the name people use."""
+    """``/people/-/known-as/<pseudonym>/``: resolves a pseudonym from an audit event."""
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Lead to the person or the machine."""
+        """Redirect to the user or service account."""
         account = get_object_or_404(User, pseudonym=kwargs["pseudonym"])
         if account.kind == UserKind.PERSON:
             return redirect("catalog:person", account.username)
         visible = ServiceAccount.objects.visible_to(self.caller)
-        machine = get_object_or_404(visible.select_related("user"), user=account)
-        return redirect("catalog:service-account", machine.user.username)
+        service_account = get_object_or_404(visible.select_related("user"), user=account)
+        return redirect("catalog:service-account", service_account.user.username)
 
 
 def memberships_of(account: User, caller: User) -> QuerySet[Membership]:
-    """Return the account's live roles in the projects the caller may see, own ones and its teams'."""
+    """Return the account's active direct and team memberships in the projects that the caller can see."""
     return (
         Membership.objects.filter(Q(user=account) | Q(team__in=account.teams.all()))
         .filter(project__in=Project.objects.visible_to(caller))
@@ -135,18 +139,18 @@ def memberships_of(account: User, caller: User) -> QuerySet[Membership]:
     )
 
 
-def _matching(people: QuerySet[User], asked: PeopleFilter) -> QuerySet[User]:
-    if not asked.is_valid():
-        return people.none()
-    words = asked.cleaned_data["q"].split()
+def _matching(users: QuerySet[User], filter_form: PeopleFilter) -> QuerySet[User]:
+    if not filter_form.is_valid():
+        return users.none()
+    words = filter_form.cleaned_data["q"].split()
     for word in words:
-        people = people.filter(Q(username__icontains=word) | Q(full_name__icontains=word))
-    if state := asked.cleaned_data["state"]:
-        people = people.filter(is_active=state == "active")
-    return people
+        users = users.filter(Q(username__icontains=word) | Q(full_name__icontains=word))
+    if state := filter_form.cleaned_data["state"]:
+        users = users.filter(is_active=state == "active")
+    return users
 
 
-def _with_roles(people: QuerySet[User], caller: User) -> QuerySet[User]:
+def _with_roles(users: QuerySet[User], caller: User) -> QuerySet[User]:
     roles = (
         Membership.objects.filter(Q(user=OuterRef("pk")) | Q(team__members=OuterRef("pk")))
         .filter(project__in=Project.objects.visible_to(caller))
@@ -157,4 +161,4 @@ def _with_roles(people: QuerySet[User], caller: User) -> QuerySet[User]:
         .annotate(number=Count("pk"))
         .values("number")
     )
-    return people.annotate(role_count=Coalesce(Subquery(roles), 0))
+    return users.annotate(role_count=Coalesce(Subquery(roles), 0))

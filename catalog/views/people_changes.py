@@ -1,4 +1,4 @@
-"""What may be done about people, each on its own address."""
+"""Pages and actions that create or change users."""
 
 import secrets
 from http import HTTPStatus
@@ -37,40 +37,38 @@ class NewPersonPage(FormPage):
     form_class = NewPersonForm
 
     def context(self) -> dict[str, Any]:
-        """Refuse the form to those who may not use it."""
+        """Check the permission before showing the form."""
         require_portal(PortalPermission.MANAGE_PEOPLE, self.caller)
         return {"crumbs": people_crumbs()}
 
     def act(self, fields: dict[str, Any]) -> str | HttpResponse:
-        """Create the account; a password that the portal made is shown in this answer only."""
-        typed = fields.pop("password")
-        made = "" if typed else new_password()
+        """Create the user. A generated password is shown only in this response."""
+        entered = fields.pop("password")
+        generated = "" if entered else new_password()
         person = create_person(
-            **fields, password=typed or made, password_is_given=True, by=self.caller
+            **fields, password=entered or generated, password_is_given=True, by=self.caller
         )
-        if made:
-            return password_once(self.request, person, made, HTTPStatus.CREATED)
+        if generated:
+            return password_once(self.request, person, generated, HTTPStatus.CREATED)
         self.created = person
-        return f"{person.display_name} can sign in now. Give them a role in a project next."
+        return f"Created the account of {person.display_name}. Next, assign a project role."
 
     def back(self) -> str:
-        """Go to the new person."""
         return reverse("catalog:person", args=[self.created.username])
 
 
 class EditPersonPage(FormPage, PersonPage):
-    """``/people/<username>/edit/``: oneself, or whom one manages."""
+    """``/people/<username>/edit/``: for the user and for user managers."""
 
     template_name = "catalog/person_edit.html"
     form_class = PersonForm
 
     def form(self, data: Any = None) -> forms.Form:
-        """Return the form with what is known."""
-        known = {name: getattr(self.person, name) for name in PersonForm.base_fields}
-        return PersonForm(data, initial=known)
+        initial = {name: getattr(self.person, name) for name in PersonForm.base_fields}
+        return PersonForm(data, initial=initial)
 
     def context(self) -> dict[str, Any]:
-        """Refuse the form to those who may not use it."""
+        """Check the permission before showing the form."""
         if self.person.pk != self.caller.pk:
             require_portal(PortalPermission.MANAGE_PEOPLE, self.caller)
         return {
@@ -79,44 +77,40 @@ class EditPersonPage(FormPage, PersonPage):
         }
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Change what differs."""
         person = change_person(self.person, **fields, by=self.caller)
-        return f"{person.display_name} is up to date."
+        return f"Saved the profile of {person.display_name}."
 
 
 class SetPasswordPage(FormPage, PersonPage):
-    """``/people/<username>/password/``: for superusers, when somebody lost theirs."""
+    """``/people/<username>/password/``: lets a superuser reset a password."""
 
     template_name = "catalog/person_password.html"
     form_class = PasswordForm
 
     def context(self) -> dict[str, Any]:
-        """Refuse the form to those who may not use it."""
-        require_superuser(self.caller, "set somebody else's password")
+        """Check the permission before showing the form."""
+        require_superuser(self.caller, "set another user's password")
         return {
             "crumbs": [*people_crumbs(), (self.person.display_name, self.back())],
             "person": self.person,
         }
 
     def act(self, fields: dict[str, Any]) -> str | HttpResponse:
-        """Set it; one that the portal made is shown in this answer only."""
-        typed = fields["password"]
-        made = "" if typed else new_password()
-        set_password(self.person, password=typed or made, by=self.caller)
-        if made:
-            return password_once(self.request, self.person, made, HTTPStatus.OK)
-        return f"{self.person.display_name} has a new password."
+        """Set the password. A generated password is shown only in this response."""
+        entered = fields["password"]
+        generated = "" if entered else new_password()
+        set_password(self.person, password=entered or generated, by=self.caller)
+        if generated:
+            return password_once(self.request, self.person, generated, HTTPStatus.OK)
+        return f"Changed the password of {self.person.display_name}."
 
 
 class ReactivatePerson(PageAction, PersonPage):
     """``/people/<username>/reactivate/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Let the account act again."""
         reactivate_person(self.person, by=self.caller)
-        return (
-            f"{self.person.display_name} can sign in again, with the roles that are still in force."
-        )
+        return f"Reactivated {self.person.display_name}. Their unexpired roles apply again."
 
 
 class AddIdentity(PageAction, PersonPage):
@@ -126,22 +120,22 @@ class AddIdentity(PageAction, PersonPage):
     form_name = "identity_form"
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Note under which name another system knows the person."""
         add_identity(self.person, **fields, by=self.caller)
-        return f"{self.person.display_name} is now also known as {fields['value']}."
+        return f"Linked {fields['value']} to {self.person.display_name}."
 
 
 class RemoveIdentity(PageAction, PersonPage):
     """``/people/<username>/identities/<pk>/remove/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Remove what was noted for the wrong person."""
-        if self.person.pk != self.caller.pk:  # which identities there are is told to nobody else
+        if (
+            self.person.pk != self.caller.pk
+        ):  # check first, so that a 404 does not reveal which identities exist
             require_portal(PortalPermission.MANAGE_PEOPLE, self.caller)
         identity = get_object_or_404(Identity, user=self.person, pk=self.kwargs["pk"])
         value = identity.value
         remove_identity(identity, by=self.caller)
-        return f"{self.person.display_name} is no longer known as {value}."
+        return f"Unlinked {value} from {self.person.display_name}."
 
 
 class SetPortalPermissions(PageAction, PersonPage):
@@ -151,19 +145,18 @@ class SetPortalPermissions(PageAction, PersonPage):
     form_name = "permissions_form"
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Let the person hold exactly these."""
         set_portal_permissions(self.person, permissions=fields["permissions"], by=self.caller)
-        return f"The portal permissions of {self.person.display_name} are as you chose."
+        return f"Saved the global permissions of {self.person.display_name}."
 
 
 def new_password() -> str:
-    """Return a password of 120 random bits."""
+    """Return a random password with 120 bits of entropy."""
     return secrets.token_urlsafe(15)
 
 
 def password_once(request: HttpRequest, person: User, password: str, status: int) -> HttpResponse:
-    """Show a password that nobody will see again."""
-    shown = {"crumbs": people_crumbs(), "person": person, "password": password}
-    response = render(request, "catalog/person_password_once.html", shown, status=status)
+    """Render a generated password once, without caching."""
+    context = {"crumbs": people_crumbs(), "person": person, "password": password}
+    response = render(request, "catalog/person_password_once.html", context, status=status)
     response["Cache-Control"] = "no-store"
     return response

@@ -1,4 +1,4 @@
-"""Personal data: who is erased, what is held, how long what is kept."""
+"""Pages for erasures, legal holds and retention periods."""
 
 from typing import Any
 
@@ -33,8 +33,8 @@ MOST_PRUNINGS = 10
 
 
 def privacy_crumbs() -> list[tuple[str, str]]:
-    """Return the way to a page below the one about personal data."""
-    return [*people_crumbs(), ("Personal data", reverse("catalog:privacy"))]
+    """Return the breadcrumbs for pages below Privacy."""
+    return [*people_crumbs(), ("Privacy", reverse("catalog:privacy"))]
 
 
 class PrivacyPage(Page):
@@ -43,11 +43,10 @@ class PrivacyPage(Page):
     template_name = "catalog/privacy.html"
 
     def back(self) -> str:
-        """Return the address of this page."""
         return reverse("catalog:privacy")
 
     def context(self) -> dict[str, Any]:
-        """Show all three; those who only audit change nothing."""
+        """List erasures, legal holds and retention periods. Auditors have read-only access."""
         require_sight(self.caller)
         holds = LegalHold.objects.select_related("placed_by", "lifted_by")
         return {
@@ -68,18 +67,19 @@ class PlaceHold(PageAction, PrivacyPage):
     form_name = "hold_form"
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Place the hold."""
         hold = place_hold(**fields, by=self.caller)
-        return f"Nothing that concerns {hold.what} is erased or removed until the hold is lifted."
+        return (
+            f"Placed a legal hold on {hold.what}. Its data cannot be erased or pruned until the "
+            "hold is released."
+        )
 
 
 class LiftHold(PageAction, PrivacyPage):
     """``/people/-/privacy/holds/<pk>/lift/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Lift the hold."""
         hold = lift_hold(self.kwargs["pk"], by=self.caller)
-        return f"The hold on {hold.what} is lifted."
+        return f"Released the legal hold on {hold.what}."
 
 
 class SetRetentionPage(FormPage):
@@ -89,25 +89,27 @@ class SetRetentionPage(FormPage):
     form_class = RetentionForm
 
     def form(self, data: Any = None) -> forms.Form:
-        """Return the form with the period that holds now."""
-        found = (each for each in retention_classes() if each.name == self.kwargs["name"])
-        self.kept = next(found, None)
-        if self.kept is None:
-            raise NotFound("There is no such class of data.")
-        return RetentionForm(data, initial={"days": self.kept.days})
+        """Return the form with the current retention period."""
+        matches = (
+            data_class
+            for data_class in retention_classes()
+            if data_class.name == self.kwargs["name"]
+        )
+        self.retention_class = next(matches, None)
+        if self.retention_class is None:
+            raise NotFound("This data class does not exist.")
+        return RetentionForm(data, initial={"days": self.retention_class.days})
 
     def context(self) -> dict[str, Any]:
-        """Refuse the form to those who may not use it."""
+        """Check the permission before showing the form."""
         require_portal(PortalPermission.MANAGE_PRIVACY, self.caller)
-        return {"crumbs": privacy_crumbs(), "kept": self.kept}
+        return {"crumbs": privacy_crumbs(), "kept": self.retention_class}
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Set the period."""
-        kept = set_retention(self.kwargs["name"], days=fields["days"], by=self.caller)
-        return f"{kept.title} are kept {kept.period}."
+        retention = set_retention(self.kwargs["name"], days=fields["days"], by=self.caller)
+        return f"Saved the retention period for {retention.title.lower()}: {retention.period}."
 
     def back(self) -> str:
-        """Go to the list."""
         return reverse("catalog:privacy")
 
 
@@ -118,19 +120,18 @@ class RequestErasurePage(FormPage, PersonPage):
     form_class = ErasureForm
 
     def context(self) -> dict[str, Any]:
-        """Refuse the form to those who may not use it."""
+        """Check the permission before showing the form."""
         require_portal(PortalPermission.MANAGE_PRIVACY, self.caller)
-        address = reverse("catalog:person", args=[self.person.username])
-        crumbs = [*people_crumbs(), (self.person.display_name, address)]
-        return {"crumbs": crumbs, "person": self.person, "cancel_url": address}
+        user_url = reverse("catalog:person", args=[self.person.username])
+        crumbs = [*people_crumbs(), (self.person.display_name, user_url)]
+        return {"crumbs": crumbs, "person": self.person, "cancel_url": user_url}
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Ask for it."""
         self.erasure = request_erasure(self.person, basis=fields["basis"], by=self.caller)
-        return "It waits for a second person with the same permission."
+        return "Erasure requested. A second user with the same permission must confirm it."
 
     def back(self) -> str:
-        """Go to the erasure; to the person's page where there is none."""
+        """Return the URL of the new erasure, or of the user's page if there is none."""
         if erasure := getattr(self, "erasure", None):
             return reverse("catalog:erasure", args=[erasure.pk])
         return super().back()
@@ -143,28 +144,27 @@ class ErasurePage(Page):
 
     @cached_property
     def erasure(self) -> Erasure:
-        """Which one the address names."""
+        """The erasure in the URL."""
         require_sight(self.caller)
         return get_object_or_404(_erasures(), pk=self.kwargs["pk"])
 
     def back(self) -> str:
-        """Return the address of this page."""
         return reverse("catalog:erasure", args=[self.kwargs["pk"]])
 
     def context(self) -> dict[str, Any]:
-        """Show how far it is and what it erased."""
-        _ = self.erasure  # refuses
+        """Show the erasure's status and what it erased."""
+        _ = self.erasure  # checks the permission
         erasure = get_object_or_404(_erasures(), pk=self.kwargs["pk"])
-        may_manage = allowed_portal(self.caller, PortalPermission.MANAGE_PRIVACY)
-        concerned = {erasure.requested_by_id, erasure.account_id}
+        can_manage = allowed_portal(self.caller, PortalPermission.MANAGE_PRIVACY)
+        involved_ids = {erasure.requested_by_id, erasure.account_id}
         confirmable = next_state(erasure.state, ErasureVerb.CONFIRM) is not None
         return {
             "crumbs": privacy_crumbs(),
             "erasure": erasure,
             "event": Event.objects.filter(pk=erasure.event or 0).only("pk", "facts").first(),
-            "may_withdraw": may_manage and next_state(erasure.state, ErasureVerb.WITHDRAW),
-            "may_confirm": may_manage and confirmable and self.caller.pk not in concerned,
-            "waits_for_another": may_manage and confirmable and self.caller.pk in concerned,
+            "may_withdraw": can_manage and next_state(erasure.state, ErasureVerb.WITHDRAW),
+            "may_confirm": can_manage and confirmable and self.caller.pk not in involved_ids,
+            "waits_for_another": can_manage and confirmable and self.caller.pk in involved_ids,
         }
 
 
@@ -172,25 +172,22 @@ class ConfirmErasure(PageAction, ErasurePage):
     """``/people/-/privacy/erasures/<pk>/confirm/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Confirm it."""
         confirm_erasure(self.kwargs["pk"], by=self.caller)
-        return "It is confirmed. A worker carries it out in a moment; the receipt follows."
+        return "Erasure confirmed. It runs in the background, and the receipt is issued afterwards."
 
 
 class WithdrawErasure(PageAction, ErasurePage):
     """``/people/-/privacy/erasures/<pk>/withdraw/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Withdraw it."""
         withdraw_erasure(self.kwargs["pk"], by=self.caller)
-        return "It is withdrawn; nothing was erased."
+        return "Erasure withdrawn. No data was erased."
 
 
 class Receipt(PageAction, ErasurePage):
-    """``/people/-/privacy/erasures/<pk>/receipt/``: the ZIP. Taking it away is an event, hence a POST."""
+    """``/people/-/privacy/erasures/<pk>/receipt/``: a POST, because the download is audited."""
 
     def act(self, fields: dict[str, Any]) -> HttpResponse:
-        """Send it."""
         erasure = take_receipt(self.kwargs["pk"], by=self.caller)
         return HttpResponse(
             bytes(erasure.receipt),
@@ -200,5 +197,5 @@ class Receipt(PageAction, ErasurePage):
 
 
 def _erasures() -> QuerySet[Erasure]:
-    people = ("account", "requested_by", "confirmed_by")
-    return Erasure.objects.select_related(*people).defer("listing", "receipt")
+    user_fields = ("account", "requested_by", "confirmed_by")
+    return Erasure.objects.select_related(*user_fields).defer("listing", "receipt")

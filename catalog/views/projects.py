@@ -1,4 +1,4 @@
-"""Projects: which there are, and the settings of each. What runs where is on the portal's page of one."""
+"""Pages for the project list and for project and environment settings."""
 
 from http import HTTPStatus
 from typing import Any
@@ -50,7 +50,7 @@ _TABS = (
     ("Artifacts", "releases:artifacts"),
     ("Models", "models_registry:models"),
     ("Members", "catalog:project-members"),
-    ("Machines", "catalog:project-service-accounts"),
+    ("Service accounts", "catalog:project-service-accounts"),
 )
 
 
@@ -60,12 +60,12 @@ class ProjectsPage(Page):
     template_name = "catalog/projects.html"
 
     def context(self) -> dict[str, Any]:
-        """List the projects that this account may see."""
+        """List the projects that the user can see."""
         archived = bool(self.request.GET.get("archived"))
         projects = Project.objects.visible_to(self.caller).filter(archived_at__isnull=not archived)
-        shown = slice_of(projects.prefetch_related(_path()), self.request, key="slug")
+        page = slice_of(projects.prefetch_related(_path()), self.request, key="slug")
         return {
-            "shown": shown,
+            "shown": page,
             "archived": archived,
             "may_create": allowed_portal(self.caller, PortalPermission.ADD_PROJECT),
         }
@@ -78,24 +78,27 @@ class NewProject(FormPage):
     form_class = NewProjectForm
 
     def context(self) -> dict[str, Any]:
-        """Refuse those who may not before they have typed anything."""
+        """Check the permission before showing the form."""
         require_portal(PortalPermission.ADD_PROJECT, self.caller)
         return {
             "crumbs": [("Projects", reverse("catalog:projects"))],
             "title": "New project",
-            "lead": "What a team ships: software, models or both. You become its administrator.",
-            "submit_label": "Create the project",
+            "lead": (
+                "A project groups the software and models that a team ships. You become its "
+                "administrator."
+            ),
+            "submit_label": "Create project",
             "cancel_url": reverse("catalog:projects"),
         }
 
     def act(self, fields: dict[str, Any]) -> HttpResponse:
-        """Create it and go there."""
+        """Create the project and open its setup page."""
         project = create_project(**fields, by=self.caller)
         return redirect("portal:set-up", project.slug)
 
 
 class ProjectPage(Page):
-    """A page about one project that this account may see."""
+    """Base class for pages about one project."""
 
     tab = ""
 
@@ -103,31 +106,31 @@ class ProjectPage(Page):
 
     @cached_property
     def project(self) -> Project:
-        """The project of the address; 404 for one that may not be seen."""
-        found = project_with_permissions(self.kwargs["slug"], caller=self.caller)
-        if found is None:
-            raise Http404("There is no such project.")
-        project, self._held_along = found
+        """The project in the URL; 404 if the user cannot see it."""
+        result = project_with_permissions(self.kwargs["slug"], caller=self.caller)
+        if result is None:
+            raise Http404("This project does not exist.")
+        project, self._held_along = result
         return project
 
     @cached_property
     def permissions(self) -> ProjectPermissions:
-        """What whoever looks may do here."""
+        """The current user's permissions in the project."""
         project = self.project
         return self._held_along or permissions_in(project, self.caller)
 
     @property
     def crumbs(self) -> Crumbs:
-        """The way here, without the page itself."""
+        """The breadcrumbs, excluding the current page."""
         return [("Projects", reverse("catalog:projects")), self.project_crumb]
 
     @property
     def project_crumb(self) -> tuple[str, str]:
-        """The link to the project's own page."""
+        """The breadcrumb for the project's overview."""
         return self.project.name, reverse("portal:project", args=[self.project.slug])
 
     def context(self) -> dict[str, Any]:
-        """Return what every page of a project shows."""
+        """Return the context shared by all project pages."""
         return {
             "project": self.project,
             "permissions": self.permissions,
@@ -140,11 +143,7 @@ class ProjectPage(Page):
         return {"label": label, "url": url, "is_current": route == self.tab}
 
     def require(self, permission: Permission) -> None:
-        """Refuse the page itself to those whose form would be refused.
-
-        Raises:
-            NotPermitted: they do not hold it on the project.
-        """
+        """Raise ``NotPermitted`` unless the user has the permission on the project."""
         if not self.permissions.may(permission):
             require(permission, self.caller, self.project)
 
@@ -156,29 +155,25 @@ class ProjectSettings(FormPage, ProjectPage):
     form_class = ProjectForm
 
     def form(self, data: Any = None) -> ProjectForm:
-        """Begin with what is there."""
         names = ProjectForm.base_fields
         return ProjectForm(data, initial={name: getattr(self.project, name) for name in names})
 
     def context(self) -> dict[str, Any]:
-        """Show the form."""
         self.require(Permission.MANAGE_PROJECT)
         return {
             **super().context(),
             "title": "Settings",
-            "lead": "Every change is an entry of the audit log.",
-            "submit_label": "Save",
+            "lead": "Changes are recorded in the audit log.",
+            "submit_label": "Save changes",
             "cancel_url": reverse("portal:project", args=[self.project.slug]),
             "closing_form": ClosingForm(),
         }
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Change it."""
         change_project(self.project, **fields, by=self.caller)
-        return "The project is saved."
+        return "Project settings saved."
 
     def back(self) -> str:
-        """Return the project's page."""
         return reverse("portal:project", args=[self.project.slug])
 
 
@@ -189,42 +184,40 @@ class NewEnvironment(FormPage, ProjectPage):
     form_class = NewEnvironmentForm
 
     def context(self) -> dict[str, Any]:
-        """Show the form."""
         self.require(Permission.MANAGE_PROJECT)
         return {
             **super().context(),
             "title": "New environment",
-            "lead": "A place a release can be put. Next you say how it is reached, and which policy holds.",
-            "submit_label": "Create the environment",
+            "lead": "After creating the environment, configure its deployment target and activate a policy.",
+            "submit_label": "Create environment",
             "cancel_url": reverse("portal:project", args=[self.project.slug]),
         }
 
     def act(self, fields: dict[str, Any]) -> HttpResponse:
-        """Create it and go there."""
         environment = create_environment(self.project, **fields, by=self.caller)
         return redirect("deployments:environment", self.project.slug, environment.name)
 
 
 class EnvironmentPart(ProjectPage):
-    """A page about one environment of a project."""
+    """Base class for pages about one environment."""
 
     @cached_property
     def environment(self) -> Environment:
-        """The environment of the address; 404 for one that may not be seen."""
+        """The environment in the URL; 404 if the user cannot see it."""
         visible = (
             self.environments()
             .select_related("project")
             .annotate(permissions=permissions_column(self.caller))
         )
-        found = get_object_or_404(
+        environment = get_object_or_404(
             visible, project__slug=self.kwargs["slug"], name__now_or_formerly=self.kwargs["name"]
         )
-        granted = found.permissions  # type: ignore[attr-defined]  # annotated
+        granted = environment.permissions  # type: ignore[attr-defined]  # annotated
         self._held_along = permissions_of(orjson.loads(granted), self.caller)
-        return found
+        return environment
 
     def environments(self) -> "QuerySet[Environment]":
-        """Return what may be seen, with what the page needs along."""
+        """Return the visible environments. Subclasses add the related objects they need."""
         return Environment.objects.visible_to(self.caller)
 
     @cached_property
@@ -234,16 +227,15 @@ class EnvironmentPart(ProjectPage):
 
     @property
     def crumbs(self) -> Crumbs:
-        """The way here."""
         return [*super().crumbs, (self.environment.name, self.environment_url)]
 
     @property
     def environment_url(self) -> str:
-        """The environment's page."""
+        """The URL of the environment's page."""
         return reverse("deployments:environment", args=[self.project.slug, self.environment.name])
 
     def context(self) -> dict[str, Any]:
-        """Return what every page of an environment shows."""
+        """Return the context shared by all environment pages."""
         return {**super().context(), "environment": self.environment}
 
 
@@ -254,31 +246,27 @@ class EnvironmentSettings(FormPage, EnvironmentPart):
     form_class = EnvironmentForm
 
     def form(self, data: Any = None) -> EnvironmentForm:
-        """Begin with what is there."""
         names = EnvironmentForm.base_fields
-        there = {name: getattr(self.environment, name) for name in names}
-        return EnvironmentForm(data, initial=there)
+        initial = {name: getattr(self.environment, name) for name in names}
+        return EnvironmentForm(data, initial=initial)
 
     def context(self) -> dict[str, Any]:
-        """Show the form."""
         self.require(Permission.MANAGE_PROJECT)
         return {
             **super().context(),
-            "title": f"Settings of {self.environment.name}",
-            "lead": "If another environment has the position, the others move, as in a list.",
-            "submit_label": "Save",
+            "title": f"Settings for {self.environment.name}",
+            "lead": "If the position is already taken, the other environments shift to make room.",
+            "submit_label": "Save changes",
             "cancel_url": self.environment_url,
             "closing_form": ClosingForm(),
             "rename_form": RenameForm(auto_id="id_rename_%s"),
         }
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Change it."""
         change_environment(self.environment, **fields, by=self.caller)
-        return "The environment is saved."
+        return "Environment settings saved."
 
     def back(self) -> str:
-        """Return the environment's page."""
         return self.environment_url
 
 
@@ -292,7 +280,7 @@ class SetProtection(PageAction, EnvironmentPart):
         environment = change_environment(self.environment, **fields, by=self.caller)
         return f"{environment} is {'protected' if environment.protected else 'not protected'}."
 
-    def show(self, status: int = HTTPStatus.OK, **instead: Any) -> HttpResponse:
+    def show(self, status: int = HTTPStatus.OK, **overrides: Any) -> HttpResponse:
         """Show an error on the settings page."""
         settings_page = EnvironmentSettings()
         settings_page.setup(self.request, **self.kwargs)

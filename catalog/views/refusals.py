@@ -1,4 +1,4 @@
-"""What an action refuses, as sentences on the page that asked, with a status that says whose fault it is."""
+"""Map action errors to form errors and HTTP status codes."""
 
 from http import HTTPStatus
 from typing import Final
@@ -16,10 +16,10 @@ from catalog.errors import (
 )
 
 REFUSALS: Final = (DomainError, NotRecordable)
-"""What a page catches round an action; anything else is our own fault and a 500."""
+"""The errors that a page catches around an action. Any other exception is a bug and returns 500."""
 
 _STATUS_OF: Final[tuple[tuple[type[Exception], HTTPStatus], ...]] = (
-    # 422 for input, as htmx swaps it in; a page is no problem document.
+    # Invalid input returns 422, which htmx swaps into the page.
     (InvalidInput, HTTPStatus.UNPROCESSABLE_ENTITY),
     (NotRecordable, HTTPStatus.UNPROCESSABLE_ENTITY),
     (NotFound, HTTPStatus.NOT_FOUND),
@@ -30,18 +30,23 @@ _STATUS_OF: Final[tuple[tuple[type[Exception], HTTPStatus], ...]] = (
 
 
 def status_of(error: DomainError | NotRecordable) -> HTTPStatus:
-    """Return the status of a page that shows this refusal; what is not input or moment is permission."""
-    found = (status for kind, status in _STATUS_OF if isinstance(error, kind))
-    return next(found, HTTPStatus.FORBIDDEN)
+    """Return the HTTP status for the error. Errors that are not listed count as permission errors."""
+    statuses = (status for error_class, status in _STATUS_OF if isinstance(error, error_class))
+    return next(statuses, HTTPStatus.FORBIDDEN)
 
 
 def write_into(form: forms.Form, error: DomainError | NotRecordable) -> HTTPStatus:
-    """Put the refusal's sentences at the fields they are about, or above the form; return its status."""
-    about = error.fields if isinstance(error, DomainError) else {}
-    known = {name: said for name, said in about.items() if name in form.fields}
-    for name, sentences in known.items():
-        form.add_error(name, sentences)
-    others = [sentence for name, said in about.items() if name not in known for sentence in said]
-    if others or not known:
-        form.add_error(None, others or [error.sentence])
+    """Add the error's messages to the matching form fields or as non-field errors, and return its status."""
+    field_errors = error.fields if isinstance(error, DomainError) else {}
+    form_errors = {name: messages for name, messages in field_errors.items() if name in form.fields}
+    for name, field_messages in form_errors.items():
+        form.add_error(name, field_messages)
+    non_field_errors = [
+        message
+        for name, messages in field_errors.items()
+        if name not in form_errors
+        for message in messages
+    ]
+    if non_field_errors or not form_errors:
+        form.add_error(None, non_field_errors or [error.sentence])
     return status_of(error)

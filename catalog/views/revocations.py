@@ -1,4 +1,4 @@
-"""Tokens and accounts that end: what they set in motion, what they did, and what becomes of it."""
+"""Pages for revoking tokens and deactivating accounts, with their activity and unfinished work."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -36,68 +36,68 @@ from catalog.views.service_accounts import ServiceAccountPage
 
 @dataclass(frozen=True)
 class Going:
-    """What is under way, as a page shows it."""
+    """Unfinished work, grouped for display."""
 
     waiting: Sequence[UnderWay]
     begun: Sequence[UnderWay]
     hidden: int
-    """How many there are in projects that the reader does not see."""
+    """The number of items in projects that the user cannot see."""
 
     @property
     def form(self) -> forms.Form:
-        """The question what becomes of it; an empty form where there is nothing to decide."""
+        """The form that decides about pending work, or an empty form if there is none."""
         return EndForm() if self.waiting or self.hidden else forms.Form()
 
 
-def going_of(cause: Cause, viewer: User) -> Going:
-    """Return what the cause set in motion."""
-    every = under_way(cause)
-    seen = visible_to(viewer, every)
+def going_of(initiator: Cause, viewer: User) -> Going:
+    """Return the initiator's unfinished work as the viewer can see it."""
+    items = under_way(initiator)
+    visible = visible_to(viewer, items)
     return Going(
-        waiting=[thing for thing in seen if not thing.has_begun],
-        begun=[thing for thing in seen if thing.has_begun],
-        hidden=len(every) - len(seen),
+        waiting=[item for item in visible if not item.has_begun],
+        begun=[item for item in visible if item.has_begun],
+        hidden=len(items) - len(visible),
     )
 
 
 class TokenPage(Page):
-    """One token: its facts, what it set in motion, what it did."""
+    """Base page for a token's details, unfinished work and activity."""
 
     template_name = "catalog/token.html"
     form_class = EndForm
 
     @property
     def tokens(self) -> "QuerySet[ApiToken]":
-        """Those among which the address names one."""
+        """The tokens that this page can show."""
         raise NotImplementedError
 
     @property
     def may_revoke(self) -> bool:
-        """Whether the reader may end it."""
+        """Whether the user can revoke the token."""
         return True
 
     @cached_property
     def token(self) -> ApiToken:
-        """Which one the address names."""
+        """The token in the URL."""
         rows = self.tokens.select_related("user", "created_by")
         return get_object_or_404(rows, pk=self.kwargs["pk"])
 
     def context(self) -> dict[str, Any]:
-        """Show it as it is after a refused action, too."""
+        """Show the token, reloaded in case a failed action modified the instance."""
         token = self.token
         token.refresh_from_db()
-        cause, now = Cause(token.user, token), timezone.now()
-        going, log = going_of(cause, self.caller), self._did()
-        is_open = token.revoked_at is None
+        initiator, now = Cause(token.user, token), timezone.now()
+        work, log = going_of(initiator, self.caller), self._did()
+        is_unrevoked = token.revoked_at is None
         return {
             "token_row": token,
-            "is_usable": is_open and token.expires_at > now and token.user.is_active,
-            "going": going,
+            "is_usable": is_unrevoked and token.expires_at > now and token.user.is_active,
+            "going": work,
             "log": log,
             "entries": self._entries(log),
             "may_read_log": self._may_read_log,
-            "may_revoke": self.may_revoke and (is_open or bool(going.waiting)),
-            "form": going.form,
+            "may_revoke": self.may_revoke and (is_unrevoked or bool(work.waiting)),
+            "form": work.form,
             **neighbours(self.request, log),
         }
 
@@ -106,17 +106,17 @@ class TokenPage(Page):
         return reach_of(self.caller).includes(self.token.audit_project)
 
     def _did(self) -> LogPage:
-        """Return what came by the token: one's own always, others' as far as one reads the log."""
-        wanted = {"token": self.token.pk}
+        """Return the token's audit events. For another account's token, only readable ones."""
+        filters = {"token": self.token.pk}
         is_own = self.token.user_id == self.caller.pk
         events = Event.objects.all() if is_own else reach_of(self.caller).events
         events = events.filter(facts__source__token=self.token.pk)
         events = events.defer("entry", "leaf_hash", "body")
-        found = page_of([events], **asked_for(self.request))
-        if found.events:
+        page = page_of([events], **asked_for(self.request))
+        if page.events:
             project = self.token.audit_project
-            record_reading(Way.PAGES, by=self.caller, wanted=wanted, project=project)
-        return found
+            record_reading(Way.PAGES, by=self.caller, wanted=filters, project=project)
+        return page
 
     def _entries(self, log: LogPage) -> list[Entry]:
         return [
@@ -132,24 +132,21 @@ class MachineTokenPage(TokenPage, ServiceAccountPage):
 
     @property
     def tokens(self) -> "QuerySet[ApiToken]":
-        """The machine's."""
         return ApiToken.objects.filter(user=self.account.user_id)
 
     @property
     def may_revoke(self) -> bool:
-        """Whether the reader manages the machine."""
+        """Whether the user manages the service account."""
         return allowed(self.caller, Permission.MANAGE_SERVICE_ACCOUNTS, self.account.project)
 
     def back(self) -> str:
-        """Return the address of this page."""
         return reverse("catalog:token", args=[self.kwargs["username"], self.kwargs["pk"]])
 
     def context(self) -> dict[str, Any]:
-        """Lead back to the machine."""
-        machine = ServiceAccountPage.back(self)
+        account_url = ServiceAccountPage.back(self)
         crumbs = [
-            ("Machines", reverse("catalog:service-accounts")),
-            (self.kwargs["username"], machine),
+            ("Service accounts", reverse("catalog:service-accounts")),
+            (self.kwargs["username"], account_url),
         ]
         return TokenPage.context(self) | {
             "crumbs": crumbs,
@@ -165,31 +162,27 @@ class MyTokenPage(TokenPage):
 
     @property
     def tokens(self) -> "QuerySet[ApiToken]":
-        """One's own."""
         return ApiToken.objects.filter(user=self.caller)
 
     def back(self) -> str:
-        """Return the address of this page."""
         return reverse("catalog:my-token", args=[self.kwargs["pk"]])
 
     def context(self) -> dict[str, Any]:
-        """Lead back to one's tokens."""
         return super().context() | {
-            "crumbs": [("Your tokens", reverse("catalog:my-tokens"))],
+            "crumbs": [("API tokens", reverse("catalog:my-tokens"))],
             "revoke_url": reverse("catalog:revoke-my-token", args=[self.kwargs["pk"]]),
         }
 
 
 class Revoke(PageAction):
-    """Ends the token of a page."""
+    """Revokes the token shown on a token page."""
 
     form_class = EndForm
     token: ApiToken
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Revoke it at once."""
         revoke_token(self.token, **fields, by=self.caller)
-        return f"The token {self.token.prefix}… opens nothing more."
+        return f"Revoked the token {self.token.prefix}…."
 
 
 class RevokeToken(Revoke, MachineTokenPage):
@@ -201,23 +194,23 @@ class RevokeMyToken(Revoke, MyTokenPage):
 
 
 class CloseAccount(FormPage):
-    """Closes the account of a page, and says what becomes of its work."""
+    """Base page for deactivating an account and deciding about its pending work."""
 
     template_name = "catalog/close_account.html"
     form_class = EndForm
 
     @property
     def closing(self) -> User:
-        """Whose account it is."""
+        """The account to deactivate."""
         raise NotImplementedError
 
     @cached_property
     def going(self) -> Going:
-        """What it set in motion."""
+        """The account's unfinished work."""
         return going_of(Cause(self.closing), self.caller)
 
     def form(self, data: Any = None) -> forms.Form:
-        """Return the question, or what was answered."""
+        """Return the pending work form."""
         return self.going.form if data is None else EndForm(data)
 
 
@@ -228,26 +221,26 @@ class DeactivateServiceAccount(CloseAccount, ServiceAccountPage):
 
     @property
     def closing(self) -> User:
-        """The machine's."""
         return self.account.user
 
     def context(self) -> dict[str, Any]:
-        """Show what it set in motion; refuse those who may not decide about it."""
+        """Check the permission and show the account's unfinished work."""
         require(Permission.MANAGE_SERVICE_ACCOUNTS, self.caller, self.account.project)
-        name, address = self.account.user.username, self.back()
+        name, url = self.account.user.username, self.back()
         return {
-            "crumbs": [("Machines", reverse("catalog:service-accounts")), (name, address)],
+            "crumbs": [("Service accounts", reverse("catalog:service-accounts")), (name, url)],
             "title": f"Deactivate {name}",
-            "lead": "Its tokens are revoked and its roles allow nothing, for good. A new machine needs "
-            "another name.",
+            "lead": (
+                "This permanently revokes the account's tokens and disables its roles. The "
+                "username cannot be reused."
+            ),
             "going": self.going,
-            "cancel_url": address,
+            "cancel_url": url,
         }
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Deactivate the machine for good."""
         deactivate_service_account(self.account, **fields, by=self.caller)
-        return f"{self.account.user.username} is deactivated and its tokens are revoked."
+        return f"Deactivated {self.account.user.username} and revoked its tokens."
 
 
 class DeactivatePerson(CloseAccount, PersonPage):
@@ -257,25 +250,23 @@ class DeactivatePerson(CloseAccount, PersonPage):
 
     @property
     def closing(self) -> User:
-        """The person's."""
         return self.person
 
     def context(self) -> dict[str, Any]:
-        """Show what they set in motion; refuse those who may not decide about it."""
+        """Check the permission and show the account's unfinished work."""
         require_portal(PortalPermission.MANAGE_PEOPLE, self.caller)
-        name, address = self.person.display_name, self.back()
+        name, url = self.person.display_name, self.back()
         return {
-            "crumbs": [*people_crumbs(), (name, address)],
-            "title": f"Deactivate the account of {name}",
-            "lead": "Its tokens are revoked for good, its roles allow nothing, and its approvals that are "
-            "not used yet no longer count. What it decided stays on record.",
+            "crumbs": [*people_crumbs(), (name, url)],
+            "title": f"Deactivate {name}",
+            "lead": (
+                "This permanently revokes the user's tokens, disables their roles and "
+                "invalidates their unused approvals. Past decisions stay on record."
+            ),
             "going": self.going,
-            "cancel_url": address,
+            "cancel_url": url,
         }
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Deactivate the account."""
         deactivate_person(self.person, **fields, by=self.caller)
-        return (
-            f"The account of {self.person.display_name} is deactivated and its tokens are revoked."
-        )
+        return f"Deactivated {self.person.display_name} and revoked their tokens."

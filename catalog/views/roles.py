@@ -1,4 +1,4 @@
-"""Roles: named sets of verbs, shared by all projects."""
+"""Pages for roles, which are shared by all projects."""
 
 from typing import Any
 
@@ -26,8 +26,10 @@ from catalog.views.people import people_crumbs, people_tabs
 
 
 def in_words(role: Role) -> list[str]:
-    """Return what the role's holders may do, in the order of the verbs."""
-    return [TITLES[one] for one in Permission if one.codename in role.permissions]
+    """Return the labels of the role's permissions, in canonical order."""
+    return [
+        TITLES[permission] for permission in Permission if permission.codename in role.permissions
+    ]
 
 
 class RolesPage(Page):
@@ -36,7 +38,7 @@ class RolesPage(Page):
     template_name = "catalog/roles.html"
 
     def context(self) -> dict[str, Any]:
-        """List the roles by their slug."""
+        """List roles by slug."""
         roles = slice_of(Role.objects.all(), self.request, key="slug")
         return {
             "roles": roles,
@@ -47,61 +49,68 @@ class RolesPage(Page):
 
 
 class RolePage(Page):
-    """``/people/-/roles/<slug>/``: the role and who has it where."""
+    """``/people/-/roles/<slug>/``: the role's permissions and assignments."""
 
     template_name = "catalog/role.html"
 
     @cached_property
     def role(self) -> Role:
-        """The role that the address names."""
+        """The role in the URL."""
         return get_object_or_404(Role, slug=self.kwargs["slug"])
 
     def back(self) -> str:
-        """Return the address of this page."""
         return reverse("catalog:role", args=[self.role.slug])
 
     def context(self) -> dict[str, Any]:
-        """Show what the role's holders may do, and who they are in the projects one may see."""
-        holders = (
+        """Show the permissions, and the assignments in the projects that the user can see."""
+        memberships = (
             Membership.objects.filter(role=self.role)
             .filter(project__in=Project.objects.visible_to(self.caller))
             .live()
             .select_related("project", "user", "team")
             .prefetch_related("environments")
         )
-        verbs = [one for one in Permission if one.codename in self.role.permissions]
+        permissions = [
+            permission for permission in Permission if permission.codename in self.role.permissions
+        ]
         return {
             "crumbs": people_crumbs("roles"),
             "role": self.role,
-            "on_project": [TITLES[one] for one in verbs if one not in ENVIRONMENT_PERMISSIONS],
-            "on_environments": [TITLES[one] for one in verbs if one in ENVIRONMENT_PERMISSIONS],
-            "holders": slice_of(holders, self.request, descending=True),
+            "on_project": [
+                TITLES[permission]
+                for permission in permissions
+                if permission not in ENVIRONMENT_PERMISSIONS
+            ],
+            "on_environments": [
+                TITLES[permission]
+                for permission in permissions
+                if permission in ENVIRONMENT_PERMISSIONS
+            ],
+            "holders": slice_of(memberships, self.request, descending=True),
             "may_manage": allowed_portal(self.caller, PortalPermission.MANAGE_PEOPLE),
         }
 
 
 class NewRolePage(FormPage):
-    """``/people/-/roles/new/``."""
+    """``/people/-/new-role/``."""
 
     template_name = "catalog/role_new.html"
     form_class = NewRoleForm
 
     def form(self, data: Any = None) -> forms.Form:
-        """Begin with what every role needs."""
+        """Preselect the permission that every role needs."""
         return NewRoleForm(data, initial={"permissions": [Permission.VIEW_PROJECT.codename]})
 
     def context(self) -> dict[str, Any]:
-        """Refuse the form to those who may not use it."""
+        """Check the permission before showing the form."""
         require_portal(PortalPermission.MANAGE_PEOPLE, self.caller)
         return {"crumbs": people_crumbs("roles")}
 
     def act(self, fields: dict[str, Any]) -> str | HttpResponse:
-        """Create the role."""
         self.created = create_role(**fields, by=self.caller)
-        return f"The role {self.created.title} can be given in any project now."
+        return f"Created the role {self.created.title}. You can now assign it in any project."
 
     def back(self) -> str:
-        """Go to the new role."""
         return reverse("catalog:role", args=[self.created.slug])
 
 
@@ -112,12 +121,11 @@ class EditRolePage(FormPage, RolePage):
     form_class = RoleForm
 
     def form(self, data: Any = None) -> forms.Form:
-        """Return the form with what the role is."""
-        known = {name: getattr(self.role, name) for name in RoleForm.base_fields}
-        return RoleForm(data, initial=known)
+        initial = {name: getattr(self.role, name) for name in RoleForm.base_fields}
+        return RoleForm(data, initial=initial)
 
     def context(self) -> dict[str, Any]:
-        """Refuse the form to those who may not use it."""
+        """Check the permission before showing the form."""
         require_portal(PortalPermission.MANAGE_PEOPLE, self.caller)
         return {
             "crumbs": [*people_crumbs("roles"), (self.role.title, self.back())],
@@ -125,6 +133,5 @@ class EditRolePage(FormPage, RolePage):
         }
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Change the role for everybody who has it."""
         role = change_role(self.role, **fields, by=self.caller)
-        return f"The role {role.title} is changed, for everybody who has it."
+        return f"Saved the role {role.title}. The change applies to all users who have it."

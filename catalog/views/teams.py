@@ -1,4 +1,4 @@
-"""Teams: people who get roles together."""
+"""Pages for teams."""
 
 from typing import Any
 
@@ -25,7 +25,7 @@ class TeamsPage(Page):
     template_name = "catalog/teams.html"
 
     def context(self) -> dict[str, Any]:
-        """List the teams by their slug."""
+        """List teams by slug."""
         teams = Team.objects.annotate(size=Count("members"))
         return {
             "teams": slice_of(teams, self.request, key="slug"),
@@ -35,21 +35,20 @@ class TeamsPage(Page):
 
 
 class TeamPage(Page):
-    """``/people/-/teams/<slug>/``: who is in it and which roles it has."""
+    """``/people/-/teams/<slug>/``: the team's members and roles."""
 
     template_name = "catalog/team.html"
 
     @cached_property
     def team(self) -> Team:
-        """The team that the address names."""
+        """The team in the URL."""
         return get_object_or_404(Team, slug=self.kwargs["slug"])
 
     def back(self) -> str:
-        """Return the address of this page."""
         return reverse("catalog:team", args=[self.team.slug])
 
     def context(self) -> dict[str, Any]:
-        """List the members, and the team's roles in the projects one may see."""
+        """List the members, and the team's roles in the projects that the user can see."""
         roles = (
             Membership.objects.filter(team=self.team)
             .filter(project__in=Project.objects.visible_to(self.caller))
@@ -58,35 +57,33 @@ class TeamPage(Page):
             .prefetch_related("environments")
             .order_by("project__slug", "pk")[:MOST_MEMBERSHIPS]
         )
-        may_manage = allowed_portal(self.caller, PortalPermission.MANAGE_PEOPLE)
+        can_manage = allowed_portal(self.caller, PortalPermission.MANAGE_PEOPLE)
         return {
             "crumbs": people_crumbs("teams"),
             "team": self.team,
             "members": slice_of(self.team.members.all(), self.request, key="username"),
             "memberships": roles,
-            "may_manage": may_manage,
-            "form": TeamMemberForm() if may_manage else None,
+            "may_manage": can_manage,
+            "form": TeamMemberForm() if can_manage else None,
         }
 
 
 class NewTeamPage(FormPage):
-    """``/people/-/teams/new/``."""
+    """``/people/-/new-team/``."""
 
     template_name = "catalog/team_new.html"
     form_class = NewTeamForm
 
     def context(self) -> dict[str, Any]:
-        """Refuse the form to those who may not use it."""
+        """Check the permission before showing the form."""
         require_portal(PortalPermission.MANAGE_PEOPLE, self.caller)
         return {"crumbs": people_crumbs("teams")}
 
     def act(self, fields: dict[str, Any]) -> str | HttpResponse:
-        """Create the team."""
         self.created = create_team(**fields, by=self.caller)
-        return f"The team {self.created.name} is there. Add its members next."
+        return f"Created the team {self.created.name}. Next, add its members."
 
     def back(self) -> str:
-        """Go to the new team."""
         return reverse("catalog:team", args=[self.created.slug])
 
 
@@ -96,17 +93,15 @@ class AddTeamMember(PageAction, TeamPage):
     form_class = TeamMemberForm
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Add the person, who gets the team's roles at once."""
         person: User = fields["user"]
         add_team_member(self.team, person, by=self.caller)
-        return f"{person.display_name} is in the team, and has its roles."
+        return f"Added {person.display_name} to the team. They now have the team's roles."
 
 
 class RemoveTeamMember(PageAction, TeamPage):
     """``/people/-/teams/<slug>/members/<username>/remove/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Take the person out, who loses the team's roles at once."""
         person = get_object_or_404(User, username=self.kwargs["username"])
         remove_team_member(self.team, person, by=self.caller)
-        return f"{person.display_name} is no longer in the team, and has lost its roles."
+        return f"Removed {person.display_name} from the team. They no longer have the team's roles."

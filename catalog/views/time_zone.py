@@ -1,4 +1,4 @@
-"""In which time zone somebody reads and types times."""
+"""The page where users choose their time zone."""
 
 from typing import Any
 
@@ -12,7 +12,7 @@ from catalog.zones import COOKIE, names_to_choose, zone_named
 
 
 class TimeZoneForm(forms.Form):
-    """Which one."""
+    """Selects a time zone."""
 
     time_zone = forms.ChoiceField(label="Time zone")
 
@@ -20,7 +20,7 @@ class TimeZoneForm(forms.Form):
         super().__init__(data, initial={"time_zone": here or chosen})
         field = self.fields["time_zone"]
         if isinstance(field, forms.ChoiceField):
-            # An old name is kept as it was chosen.
+            # Keep a legacy zone name selectable if it is in use.
             names = dict.fromkeys([*names_to_choose(), chosen, *filter(None, [here])])
             field.choices = [(name, name.replace("_", " ")) for name in names]
 
@@ -32,24 +32,26 @@ class TimeZonePage(FormPage):
 
     @property
     def here(self) -> str:
-        """The browser's zone, where the pages show another."""
-        said = self.request.COOKIES.get(COOKIE, "")
-        return said if zone_named(said) and said != timezone.get_current_timezone_name() else ""
+        """The browser's time zone if it differs from the current one, otherwise empty."""
+        cookie_value = self.request.COOKIES.get(COOKIE, "")
+        return (
+            cookie_value
+            if zone_named(cookie_value) and cookie_value != timezone.get_current_timezone_name()
+            else ""
+        )
 
     def form(self, data: Any = None) -> TimeZoneForm:
-        """Begin with the browser's: whoever comes here has travelled."""
+        """Preselect the browser's time zone, because users usually come here after traveling."""
         return TimeZoneForm(data, chosen=timezone.get_current_timezone_name(), here=self.here)
 
     def context(self) -> dict[str, Any]:
-        """Say where the browser is."""
-        shown = timezone.get_current_timezone_name()
-        return {"here": self.here.replace("_", " "), "shown": shown.replace("_", " ")}
+        """Show the current and the browser's time zone."""
+        current_zone = timezone.get_current_timezone_name()
+        return {"here": self.here.replace("_", " "), "shown": current_zone.replace("_", " ")}
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Keep it."""
         change_person(self.caller, time_zone=fields["time_zone"], by=self.caller)
-        return f"You read and type times in {fields['time_zone'].replace('_', ' ')} now."
+        return f"Time zone changed to {fields['time_zone'].replace('_', ' ')}."
 
     def back(self) -> str:
-        """Return this page, which then shows it."""
         return reverse("catalog:time-zone")

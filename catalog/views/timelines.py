@@ -1,4 +1,4 @@
-"""What happened to a project and to an environment, for those who may read the log."""
+"""Timeline pages of projects and environments, for users who can view the audit log."""
 
 from typing import Any
 
@@ -18,11 +18,11 @@ class ProjectTimeline(ProjectPage):
 
     @property
     def subject(self) -> Project | Environment:
-        """Whose story it is."""
+        """The object whose events are shown."""
         return self.project
 
     def context(self) -> dict[str, Any]:
-        """Show it, and note that it was read, as for every part of the log."""
+        """Show the timeline and record the access, as for every read of the audit log."""
         self.require(Permission.VIEW_AUDIT)
         stream = self.subject.audit_stream
         project = self.project.slug
@@ -41,5 +41,5 @@ class EnvironmentTimeline(ProjectTimeline, EnvironmentPart):
 
     @property
     def subject(self) -> Project | Environment:
-        """Whose story it is."""
+        """The object whose events are shown."""
         return self.environment

@@ -1,8 +1,8 @@
-"""Keeps slow outside systems from occupying worker processes (docs/adr/0009).
+"""Keep slow external systems from occupying worker processes (docs/adr/0009).
 
-A task that calls an outside system runs its job in a thread and waits briefly for it. If the job takes
-longer, the task returns and the job continues in the background. This is safe because the row is the work:
-if the process dies, the job's lease expires and a sweep starts it again.
+A task that calls an external system runs its job in a thread and waits briefly. If the job takes
+longer, the task returns and the job continues in the background. This is safe because the job's
+state is in the database: if the process dies, the lease expires and a sweep restarts the job.
 """
 
 import threading
@@ -61,7 +61,9 @@ def call_outside(endpoint: str, job: Callable[[int], object], key: int) -> None:
         with coming_from(origin):
             job(key)
 
-    _jobs.running = {future: to for future, to in _jobs.running.items() if not future.done()}
+    _jobs.running = {
+        future: job_endpoint for future, job_endpoint in _jobs.running.items() if not future.done()
+    }
     busy = list(_jobs.running.values())
     if busy.count(endpoint) >= MAX_BACKGROUND_JOBS_PER_ENDPOINT:
         _postpone(current_task.name, key)

@@ -1,4 +1,4 @@
-"""``manage.py create_admin USERNAME``: the first superuser of an installation."""
+"""``manage.py create_admin USERNAME``: create the first superuser."""
 
 import getpass
 import sys
@@ -14,12 +14,12 @@ from catalog.models import the_portal
 
 
 class Command(BaseCommand):
-    """Django's ``createsuperuser`` leaves no event; this one does."""
+    """Unlike Django's ``createsuperuser``, this command records an audit event."""
 
-    help = "Create a superuser. The password is asked for, or read as one line from standard input."
+    help = "Create a superuser. Prompts for the password, or reads one line from standard input."
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        """Say what may be asked for."""
+        """Define the command's arguments."""
         parser.add_argument("username")
         parser.add_argument("--email", default="")
         parser.add_argument("--full-name", default="")

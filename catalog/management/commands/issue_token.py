@@ -1,4 +1,4 @@
-"""``manage.py issue_token ACCOUNT``: print a new token, once."""
+"""``manage.py issue_token ACCOUNT``: issue an API token and print it."""
 
 from argparse import ArgumentParser
 from datetime import timedelta
@@ -17,37 +17,46 @@ FOR_MACHINES = (TokenScope.READ, TokenScope.ARTIFACTS, TokenScope.RELEASES, Toke
 
 
 class Command(BaseCommand):
-    """Whoever may run this on the portal's machine may issue a token for anybody."""
+    """Anyone with shell access to the server can issue a token for any account."""
 
-    help = "Issue a token for a person or a service account and print it, and nothing else, once."
+    help = (
+        "Issue an API token for a user or service account. Prints only the token, which is not "
+        "shown again."
+    )
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        """Say what may be asked for."""
-        parser.add_argument("account", help="the user name of the person or service account")
+        """Define the command's arguments."""
+        parser.add_argument("account", help="username of the user or service account")
         parser.add_argument(
             "--scope",
             action="append",
             choices=TokenScope.values,
-            help="what the token opens; may be repeated. Without it: everything for a person, and "
-            f"{', '.join(FOR_MACHINES)} for a service account",
+            help=(
+                "token scope; can be repeated (default: all scopes for a user; "
+                f"{', '.join(FOR_MACHINES)} for a service account)"
+            ),
         )
         parser.add_argument(
             "--days",
             type=float,
             default=DAYS,
-            help=f"how long it is valid ({DAYS}; at most {LONGEST.days})",
+            help=f"days until the token expires (default: {DAYS}, maximum: {LONGEST.days})",
         )
-        parser.add_argument("--name", default="issued at the command line", help="what it is for")
+        parser.add_argument(
+            "--name",
+            default="issued at the command line",
+            help="name that describes the token's purpose",
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
         """Issue the token."""
         account = User.objects.filter(username=options["account"]).first()
         if account is None:
-            raise CommandError(f"There is no account {options['account']!r}.")
+            raise CommandError(f"Account {options['account']!r} does not exist.")
         scopes = options["scope"] or (TokenScope.values if account.is_person else FOR_MACHINES)
         try:
             with coming_from(Origin("command")):
-                _, plain = issue_token(
+                _, plaintext = issue_token(
                     account,
                     name=options["name"],
                     scopes=[str(scope) for scope in scopes],
@@ -56,4 +65,4 @@ class Command(BaseCommand):
                 )
         except (DomainError, OverflowError, ValueError) as error:
             raise CommandError(str(error)) from error
-        self.stdout.write(plain)
+        self.stdout.write(plaintext)
