@@ -1,4 +1,4 @@
-"""The pages of what events are about."""
+"""URLs of the objects that audit events refer to."""
 
 from collections.abc import Callable, Mapping
 from typing import Any, Final
@@ -11,79 +11,79 @@ from audit.parts import part_of
 Facts = Mapping[str, Any]
 
 
-def _project(thing: Facts) -> str:
-    return reverse("portal:project", args=[thing["label"]])
+def _project(subject: Facts) -> str:
+    return reverse("portal:project", args=[subject["label"]])
 
 
-def _environment(thing: Facts) -> str:
-    return reverse("deployments:environment", args=str(thing["label"]).split("/"))
+def _environment(subject: Facts) -> str:
+    return reverse("deployments:environment", args=str(subject["label"]).split("/"))
 
 
-def _release(thing: Facts) -> str:
-    return reverse("releases:release", args=str(thing["label"]).split(" ", maxsplit=1))
+def _release(subject: Facts) -> str:
+    return reverse("releases:release", args=str(subject["label"]).split(" ", maxsplit=1))
 
 
-def _artifact_version(thing: Facts) -> str:
-    return reverse("releases:artifact-version", args=[thing["id"]])
+def _artifact_version(subject: Facts) -> str:
+    return reverse("releases:artifact-version", args=[subject["id"]])
 
 
-def _model_card(thing: Facts) -> str:
-    return reverse("releases:card", args=[thing["id"]])
+def _model_card(subject: Facts) -> str:
+    return reverse("releases:card", args=[subject["id"]])
 
 
-def _bar(thing: Facts) -> str:
-    return reverse("portal:bar", args=[thing["id"]])
+def _bar(subject: Facts) -> str:
+    return reverse("portal:bar", args=[subject["id"]])
 
 
-def _change_request(thing: Facts) -> str:
-    return reverse("portal:change-request", args=[thing["id"]])
+def _change_request(subject: Facts) -> str:
+    return reverse("portal:change-request", args=[subject["id"]])
 
 
-def _policy(thing: Facts) -> str:
-    return reverse("releases:policy", args=[thing["label"]])
+def _policy(subject: Facts) -> str:
+    return reverse("releases:policy", args=[subject["label"]])
 
 
-def _policy_version(thing: Facts) -> str:
-    name, _, number = str(thing["label"]).rpartition(" v")
+def _policy_version(subject: Facts) -> str:
+    name, _, number = str(subject["label"]).rpartition(" v")
     return reverse("releases:policy-version", args=[name, int(number)])
 
 
-def _model(thing: Facts) -> str:
-    return reverse("models_registry:model", args=[thing["id"]])
+def _model(subject: Facts) -> str:
+    return reverse("models_registry:model", args=[subject["id"]])
 
 
-def _model_version(thing: Facts) -> str:
-    return reverse("models_registry:version", args=[thing["id"]])
+def _model_version(subject: Facts) -> str:
+    return reverse("models_registry:version", args=[subject["id"]])
 
 
-def _model_registry(thing: Facts) -> str:
-    return reverse("models_registry:registry", args=[thing["id"]])
+def _model_registry(subject: Facts) -> str:
+    return reverse("models_registry:registry", args=[subject["id"]])
 
 
-def _retraining(thing: Facts) -> str:
-    return reverse("models_registry:retraining", args=[thing["id"]])
+def _retraining(subject: Facts) -> str:
+    return reverse("models_registry:retraining", args=[subject["id"]])
 
 
-def _team(thing: Facts) -> str:
-    return reverse("catalog:team", args=[thing["label"]])
+def _team(subject: Facts) -> str:
+    return reverse("catalog:team", args=[subject["label"]])
 
 
-def _role(thing: Facts) -> str:
-    return reverse("catalog:role", args=[thing["label"]])
+def _role(subject: Facts) -> str:
+    return reverse("catalog:role", args=[subject["label"]])
 
 
-def _log_destination(thing: Facts) -> str:
-    return reverse("audit:destination", args=[thing["id"]])
+def _log_destination(subject: Facts) -> str:
+    return reverse("audit:destination", args=[subject["id"]])
 
 
-def _account(thing: Facts) -> str:
-    if str(thing["id"]).startswith("sys_"):
-        return ""  # the portal itself has no page
-    return reverse("catalog:account", args=[thing["id"]])
+def _account(subject: Facts) -> str:
+    if str(subject["id"]).startswith("sys_"):
+        return ""  # the system account has no page
+    return reverse("catalog:account", args=[subject["id"]])
 
 
-def _access_review(thing: Facts) -> str:
-    return reverse("audit:access-review", args=[thing["id"]])
+def _access_review(subject: Facts) -> str:
+    return reverse("audit:access-review", args=[subject["id"]])
 
 
 PAGES: Final[Mapping[str, Callable[[Facts], str]]] = {
@@ -106,24 +106,24 @@ PAGES: Final[Mapping[str, Callable[[Facts], str]]] = {
     "access-review": _access_review,
     "log-destination": _log_destination,
 }
-"""By the type of the event's object; what is missing here is a part of what its stream is about."""
+"""URL builders by object type. Other types link to the object that owns their stream."""
 
 
 def address_of(event: Event) -> str:
-    """Return the address of what the event is about, or of what it belongs to; empty without a page."""
-    thing = part_of(event.facts, "object")
+    """Return the URL of the event's object or its parent, or an empty string if there is none."""
+    subject = part_of(event.facts, "object")
     kind, _, key = event.stream.partition("/")
-    return _page_of(thing if str(thing.get("type")) in PAGES else {"type": kind, "id": key})
+    return _page_of(subject if str(subject.get("type")) in PAGES else {"type": kind, "id": key})
 
 
-def page_of(about: str, key: str, label: str) -> str:
-    """Return the address of a thing that no event led to, empty when it has no page."""
-    return _page_of({"type": about, "id": key, "label": label})
+def page_of(object_type: str, key: str, label: str) -> str:
+    """Return the URL for an object type and key, or an empty string if there is none."""
+    return _page_of({"type": object_type, "id": key, "label": label})
 
 
-def _page_of(thing: Facts) -> str:
-    page = PAGES.get(str(thing.get("type")))
+def _page_of(subject: Facts) -> str:
+    build_url = PAGES.get(str(subject.get("type")))
     try:
-        return page(thing) if page else ""
+        return build_url(subject) if build_url else ""
     except (KeyError, ValueError, NoReverseMatch):
-        return ""  # an entry of another shape is shown without a link
+        return ""  # a malformed entry is shown without a link

@@ -1,4 +1,4 @@
-"""What the record proves: packs, controls, exports, the pages of the log. Reads every app below."""
+"""Compliance controls, evidence packs, exports, access reviews and audit log pages."""
 
 from django.apps import AppConfig
 

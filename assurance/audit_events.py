@@ -1,58 +1,53 @@
-"""What can happen to evidence packs, exports, saved views and access reviews; each with its sentence.
+"""Audit event types for evidence packs, exports, saved views and access reviews.
 
-Their names begin with the app in which they once were: a name in the log is for ever.
+The ``audit.`` and ``releases.`` prefixes are historical. Recorded event types never change.
 """
 
 from audit.names import EventName
 
 
 class PackEvent(EventName):
-    """Who asked for which part of the log, got it, and took it away."""
-
-    REQUESTED = "audit.pack_requested", "{actor} asked for an evidence pack: {scope}."
+    REQUESTED = "audit.pack_requested", "{actor} requested an evidence pack: {scope}."
     BUILT = (
         "audit.pack_built",
-        "The {object} was built: {entries} entries under the checkpoint of {checkpoint_size}.",
+        "Built {object} with {entries} entries, at log size {checkpoint_size}.",
     )
-    FAILED = "audit.pack_failed", "The {object} could not be built: {why}"
-    DOWNLOADED = "audit.pack_downloaded", "{actor} downloaded the {object}."
+    FAILED = "audit.pack_failed", "Failed to build {object}: {why}"
+    DOWNLOADED = "audit.pack_downloaded", "{actor} downloaded {object}."
     KEY_ANNOUNCED = (
         "audit.pack_key_announced",
-        "Evidence packs are signed with the key {fingerprint} from now on.",
+        "Evidence packs are now signed with key {fingerprint}.",
     )
 
 
 class ExportEvent(EventName):
-    """Who took which part of the log away as a file."""
-
-    BEGUN = "audit.list_export_begun", "{actor} began to export the {object} as {format}: {scope}."
+    BEGUN = (
+        "audit.list_export_begun",
+        "{actor} started exporting the {object} as {format}: {scope}.",
+    )
     FINISHED = (
         "audit.list_exported",
-        "{actor} exported {rows} events of the {object} as {format}; the file's SHA-256 is {sha256}.",
+        "{actor} exported {rows} events from the {object} as {format} (SHA-256 {sha256}).",
     )
 
 
 class SavedViewEvent(EventName):
-    """Filters that people keep."""
-
-    SAVED = "audit.view_saved", "{actor} saved the {object} of the audit log as “{name}”."
-    REPLACED = "audit.view_replaced", "{actor} replaced the {object} of the audit log, “{name}”."
-    RENAMED = "audit.view_renamed", "{actor} called the {object} “{name}”."
-    DELETED = "audit.view_deleted", "{actor} deleted the {object}, “{name}”."
+    SAVED = "audit.view_saved", "{actor} created {object}, “{name}”."
+    REPLACED = "audit.view_replaced", "{actor} updated {object}, “{name}”."
+    RENAMED = "audit.view_renamed", "{actor} renamed {object} to “{name}”."
+    DELETED = "audit.view_deleted", "{actor} deleted {object}, “{name}”."
 
 
 class AccessEvent(EventName):
-    """Reviews of who may do what."""
-
     OPENED = (
         "releases.access_review_opened",
-        "{actor} asked {owner} to review who may do what in {project} until {until}.",
+        "{actor} started an access review of {project}, assigned to {owner} and due {until}.",
     )
     DECIDED = (
         "releases.access_decided",
-        "{actor} decided what becomes of {count} rights in the {object} of {project}.",
+        "{actor} reviewed {count} access grants in {object} of {project}.",
     )
     SIGNED = (
         "releases.access_review_signed",
-        "{actor} signed the {object} of {project}: {kept} rights kept, {revoked} revoked.",
+        "{actor} signed {object} of {project}: {kept} grants kept, {revoked} revoked.",
     )

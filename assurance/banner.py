@@ -1,4 +1,4 @@
-"""What every page shows while something is wrong with the log."""
+"""The site-wide banner for audit log alerts."""
 
 from dataclasses import dataclass
 from typing import Any, Final
@@ -13,25 +13,28 @@ from audit.restored import trouble
 from catalog.log_readers import reach_of
 
 SECONDS: Final = 15
-"""For which the answer is remembered: pages are many, alarms are few."""
+"""Alerts are cached because every page needs them and they rarely change."""
 _KEY: Final = "audit:open-alarms"
 
 
 @dataclass(frozen=True)
 class Banner:
-    """What is shown. Sentences may name entries and witnesses: only who reads the whole log sees them."""
+    """The banner's content.
+
+    Messages can name entries and witnesses, so only users who can read the whole log see them.
+    """
 
     sentences: tuple[str, ...]
     is_told: bool
 
     @property
     def is_restored(self) -> bool:
-        """Whether somebody is to confirm what runs."""
+        """Whether the database was restored and the live state still needs to be confirmed."""
         return NOTHING_BEGINS in self.sentences
 
 
 def log_alarms(request: HttpRequest) -> dict[str, Any]:
-    """``log_alarms`` for templates; asks nobody until a template does."""
+    """Context processor that provides ``log_alarms`` lazily."""
     return {"log_alarms": SimpleLazyObject(lambda: _banner(request))}
 
 
@@ -44,8 +47,8 @@ def _banner(request: HttpRequest) -> Banner:
 
 
 def _sentences() -> tuple[str, ...]:
-    kept = cache.get(_KEY)
-    if kept is None:
-        kept = tuple(filter(None, [trouble(), *(alarm.sentence for alarm in open_alarms())]))
-        cache.set(_KEY, kept, SECONDS)
-    return tuple(kept)
+    cached = cache.get(_KEY)
+    if cached is None:
+        cached = tuple(filter(None, [trouble(), *(alarm.sentence for alarm in open_alarms())]))
+        cache.set(_KEY, cached, SECONDS)
+    return tuple(cached)

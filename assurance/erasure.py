@@ -1,4 +1,4 @@
-"""What this app erases of a person: why they asked for packs, what they saved, what they wrote in reviews."""
+"""Erase a user's pack purposes, saved views and access review notes."""
 
 from django.db.models import Q
 
@@ -9,7 +9,7 @@ from catalog.models import User
 
 
 def erase(person: User) -> Erased:
-    """Packs stay, without their purposes; saved views may name anybody, and go."""
+    """Clear pack purposes and review texts. Delete saved views, whose filters can name anyone."""
     removed, _ = SavedView.objects.filter(owner=person).delete()
     return Erased(
         {
@@ -21,20 +21,21 @@ def erase(person: User) -> Erased:
 
 
 def _purposes_of(person: User) -> int:
-    written = 0
+    erased = 0
     for pack in Pack.objects.filter(requested_by=person):
         if pack.scope.get("purpose"):
             Pack.objects.filter(pk=pack.pk).update(scope=pack.scope | {"purpose": ""})
-            written += 1
-    return written
+            erased += 1
+    return erased
 
 
 def _erase_in_reviews(person: User) -> int:
-    """Erase what was typed in reviews of access. What was signed has pseudonyms and commitments, and stays.
+    """Erase review comments and notes.
 
-    Without its salt nobody can try out what a note may have been.
+    Signed documents stay, because they contain only pseudonyms and commitments. The salt is erased
+    too, so a note cannot be guessed from its commitment.
     """
     reviews = AccessReview.objects.filter(owner=person).exclude(comment__in=["", ERASED])
-    about = Q(decided_by=person) | Q(account=person)
-    notes = AccessDecision.objects.filter(about).exclude(note__in=["", ERASED])
+    condition = Q(decided_by=person) | Q(account=person)
+    notes = AccessDecision.objects.filter(condition).exclude(note__in=["", ERASED])
     return reviews.update(comment=ERASED) + notes.update(note=ERASED, note_salt=b"")

@@ -1,8 +1,8 @@
-"""The receipt of an erasure: what was erased, what nobody can open any more, and that the log says so.
+"""Erasure receipts: signed proof of which personal data was erased.
 
-A ZIP that verifies as evidence packs do: a manifest with OpenSSH's signature, the entry of the erasure with
-its proof, and the commitments, whose hash is in that entry. Made after the erasure, by whoever finds the
-row; a worker that dies in between leaves it to the next, and one receipt is issued in all.
+A receipt is a ZIP that verifies like an evidence pack. It contains a manifest with an OpenSSH
+signature, the erasure's log entry with its proof, and the list of commitments whose hash is in that
+entry. Any worker can issue the receipt, and exactly one is issued even after a crash.
 """
 
 import io
@@ -35,24 +35,24 @@ from audit.verify import gatehouse_verify
 VERSION: Final = "gatehouse.erasure-receipt/v1"
 
 _README: Final = """\
-RECEIPT OF AN ERASURE
-=====================
+ERASURE RECEIPT
+===============
 
 The personal data of the pseudonym {subject} was erased on {at}.
 Erasure {number}, event {event}.
 
-receipt.json            who asked, who confirmed, on what basis, what was erased, what stays
-commitments.jsonl       the commitments in the audit log behind which nothing can be shown any more
-entry.json              the entry of the log that says so; it holds the SHA-256 of commitments.jsonl
+receipt.json            requester, confirmer, legal basis, and the erased and retained data
+commitments.jsonl       the commitments in the audit log that can no longer be opened
+entry.json              the log entry for the erasure, with the SHA-256 of commitments.jsonl
 entry.tlog-proof        the proof (c2sp.org/tlog-proof) that the entry is in the log
-log.vkey                the log's public keys; compare them with what the operator publishes elsewhere
-MANIFEST.sha256(.sig)   the hashes of these files, signed as allowed_signers says
+log.vkey                the log's public keys; compare them with the operator's published keys
+MANIFEST.sha256(.sig)   the hashes of these files, signed by the key in allowed_signers
 
-Verify it all at once:
+Verify everything with one command:
 
   python3 gatehouse_verify.py THIS_RECEIPT.zip --log-key log.vkey
 
-or by hand:
+Or verify manually:
 
   sha256sum --check MANIFEST.sha256
   ssh-keygen -Y verify -f allowed_signers -I {origin} -n gatehouse-pack \\
@@ -60,37 +60,37 @@ or by hand:
 """
 
 _STAYS: Final = [
-    "The entries of the log, their hashes and proofs: they hold the pseudonym and commitments.",
-    "What the person decided, under the pseudonym: changes, signatures, deployments.",
-    "Evidence packs that were taken away before, and backups until they run out.",
-    "Texts of others that may mention the person.",
+    "Audit log entries, hashes and proofs, which contain only the pseudonym and commitments.",
+    "The user's change requests, approvals and deployments, under the pseudonym.",
+    "Evidence packs that were already downloaded, and backups until they expire.",
+    "Text written by other users that may mention the user.",
 ]
 
 
 def waiting_for_proof() -> list[int]:
-    """Return the erasures that were carried out and have no receipt yet."""
+    """Return the IDs of up to 20 completed erasures that have no receipt yet."""
     erased = Erasure.objects.filter(state=ErasureState.ERASED).order_by("pk")
     return list(erased.values_list("pk", flat=True)[:20])
 
 
 def prove(erasure_id: int) -> bool:
-    """Remove the packs that name the person, then issue the receipt; twice is no harm.
+    """Remove the packs that mention the user, then issue the receipt. Idempotent.
 
     Returns:
-        Whether it is issued. It is not while no checkpoint that is signed and published covers the erasure.
+        Whether the receipt exists. False until a published checkpoint covers the erasure.
     """
     erasure = Erasure.objects.filter(pk=erasure_id).first()
     if erasure is None or erasure.state != ErasureState.ERASED:
         return erasure is not None and erasure.state == ErasureState.PROVEN
     if erasure.packs is None:
-        # Which they were is known before the first is gone.
+        # Save the list of packs before deleting any of them.
         erasure.packs = naming(erasure.subject)
         erasure.save(update_fields=["packs"])
     Pack.objects.filter(pk__in=erasure.packs, removed_at=None).update(removed_at=timezone.now())
     remove_files_of_removed_packs()
     try:
         _issue(erasure_id)
-    except (NotSealed, FileNotFoundError):  # not signed so far, or not published so far
+    except (NotSealed, FileNotFoundError):  # the checkpoint is not signed or published yet
         return False
     return True
 
@@ -165,18 +165,18 @@ def _receipt_facts(erasure: Erasure, event: Event) -> dict[str, Any]:
 
 
 def _taken_away(erasure: Erasure) -> list[dict[str, Any]]:
-    """Return who took which of the removed packs away: nobody can call them back."""
-    taken = Event.objects.filter(
+    """Return the downloads of the removed packs. Those copies cannot be recalled."""
+    downloads = Event.objects.filter(
         type=str(PackEvent.DOWNLOADED),
         stream__in=[f"evidence-pack/{pk}" for pk in erasure.packs or []],
     ).order_by("pk")
     return [
         {
-            "pack": part_of(each.facts, "object").get("id"),
-            "by": each.actor,
-            "at": in_utc(each.recorded_at),
+            "pack": part_of(event.facts, "object").get("id"),
+            "by": event.actor,
+            "at": in_utc(event.recorded_at),
         }
-        for each in taken
+        for event in downloads
     ]
 
 

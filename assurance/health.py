@@ -1,4 +1,4 @@
-"""How the log is, for people."""
+"""The log integrity page."""
 
 from http import HTTPStatus
 from typing import Any, Final
@@ -22,13 +22,13 @@ from catalog.log_readers import reach_of
 
 RUNS_SHOWN = 14
 NOTHING_MORE: Final = 286
-"""htmx stops asking at this status."""
+"""This status code tells htmx to stop polling."""
 
 
 @require_safe
 @login_required
 def health(request: HttpRequest) -> HttpResponse:
-    """``/audit/health/``: for who reads the whole log. ``?compare`` counts tables and log as well."""
+    """``/audit/health/``: requires access to the whole log. ``?compare`` adds the reconciliation."""
     if not reach_of(request.user).whole:
         raise Http404
     tree = Tree.objects.get()
@@ -54,13 +54,13 @@ def health(request: HttpRequest) -> HttpResponse:
 @require_POST
 @login_required
 def verify(request: HttpRequest) -> HttpResponse:
-    """``/audit/health/verify/``: ask for a verification of the whole log; a worker does it."""
+    """``/audit/health/verify/``: queue a verification of the whole log."""
     try:
         is_new = ask_verification(by=request.user)
     except MayNotAsk as error:
         raise Http404 from error
-    sentence = "The whole log is being verified." if is_new else "It is asked for already."
-    messages.success(request, sentence)
+    message = "Audit log verification started." if is_new else "A verification is already pending."
+    messages.success(request, message)
     return redirect("audit:health")
 
 
@@ -68,7 +68,7 @@ def verify(request: HttpRequest) -> HttpResponse:
 @never_cache
 @login_required
 def verifying(request: HttpRequest) -> HttpResponse:
-    """``/audit/health/verifying/``: how far the verification is, for the page to ask again."""
+    """``/audit/health/verifying/``: the polled verification progress fragment."""
     if not reach_of(request.user).whole:
         raise Http404
     context = _verifying()

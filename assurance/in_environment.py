@@ -1,8 +1,8 @@
-"""The condition by which lists and checks keep to one environment."""
+"""The SQL condition that limits lists and checks to one environment."""
 
 from typing import Final
 
 from catalog.models.project import is_called
 
 IN_ENVIRONMENT: Final = f"(%(environment)s::text IS NULL OR {is_called('en', '%(environment)s')})"
-"""Of ``catalog_environment en``, under whichever of its names it is asked for."""
+"""Matches ``catalog_environment en`` by its current or a former name."""

@@ -1,4 +1,4 @@
-"""Django looks for models here."""
+"""Re-exports the app's models so that Django discovers them."""
 
 from assurance.access.models import AccessDecision, AccessReview
 from assurance.controls.models import ControlCount

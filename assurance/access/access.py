@@ -1,4 +1,4 @@
-"""Everything about who may do what in a project now; and what a review of it signs."""
+"""A project's current access, and the document that an access review signs."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -16,7 +16,7 @@ SCHEMA: Final = "gatehouse.access-review/v2"
 
 @dataclass(frozen=True)
 class Access:
-    """Rights and what is odd about them, as they are at one moment."""
+    """A project's current access grants and separation-of-duties conflicts."""
 
     project: Project
     places: Sequence[Place]
@@ -25,16 +25,15 @@ class Access:
 
     @property
     def document(self) -> dict[str, Any]:
-        """It as JSON."""
         return {
             "project": self.project.slug,
             "rights": [right.document for right in self.rights],
-            "combinations": [each.document for each in self.combinations],
+            "combinations": [combination.document for combination in self.combinations],
         }
 
 
 def access_in(project: Project) -> Access:
-    """Return who may do what in the project; a constant number of queries."""
+    """Return the project's current access, in a constant number of queries."""
     places = places_of(project)
     rights = rights_in(project, places)
     return Access(project, places, rights, combinations_in(rights, places))
@@ -42,26 +41,25 @@ def access_in(project: Project) -> Access:
 
 @dataclass(frozen=True)
 class Reviewed:
-    """Access beside the decisions of an open review."""
+    """An open review's decisions combined with the project's current access."""
 
     review: AccessReview
     access: Access
     decisions: Mapping[str, AccessDecision]
-    """By key; only those about a right as it still is, and those whose right is gone."""
+    """All decisions of the review, by grant key. Use ``get_decision`` to skip outdated ones."""
 
     def decision_on(self, right: Right) -> AccessDecision | None:
-        """Return what was decided about it, unless the right has become another one since."""
+        """Return the decision for a grant, or None if there is none or the grant has changed since."""
         decision = self.decisions.get(right.key)
         return decision if decision and decision.right == right.document else None
 
     @property
     def undecided(self) -> list[Right]:
-        """The rights about which nothing is decided."""
         return [right for right in self.access.rights if self.decision_on(right) is None]
 
     @property
     def to_revoke(self) -> list[Right]:
-        """The rights that were to be revoked, and still hold."""
+        """The grants that are marked for revocation but are still active."""
         return [
             right
             for right in self.access.rights
@@ -70,7 +68,7 @@ class Reviewed:
 
     @property
     def revoked(self) -> list[AccessDecision]:
-        """The decisions that are carried out: their rights are gone."""
+        """The revoke decisions whose grants no longer exist."""
         keys = {right.key for right in self.access.rights}
         return [
             decision
@@ -80,7 +78,7 @@ class Reviewed:
 
     @property
     def document(self) -> dict[str, Any]:
-        """What its owner signs."""
+        """The document that the review owner signs. Its content is hashed and must stay stable."""
         decided = [(right, self.decision_on(right)) for right in self.access.rights]
         return {
             "schema": SCHEMA,
@@ -90,18 +88,17 @@ class Reviewed:
             "due_at": in_utc(self.review.due_at),
             "owner": self.review.owner.pseudonym,
             "rights": [{**right.document, **_said(decision)} for right, decision in decided],
-            "revoked": [{**each.right, **_said(each)} for each in self.revoked],
-            "combinations": [each.document for each in self.access.combinations],
+            "revoked": [{**decision.right, **_said(decision)} for decision in self.revoked],
+            "combinations": [combination.document for combination in self.access.combinations],
         }
 
     @property
     def digest(self) -> str:
-        """Of that document: what the owner sees is what is signed."""
         return digest_of(self.document)
 
 
 def reviewed(review: AccessReview) -> Reviewed:
-    """Return the review with access as it is now."""
+    """Combine the review with the project's current access."""
     decisions = review.decisions.select_related("account", "decided_by")
     return Reviewed(
         review, access_in(review.project), {decision.key: decision for decision in decisions}
@@ -109,15 +106,15 @@ def reviewed(review: AccessReview) -> Reviewed:
 
 
 def notes_of(review: AccessReview) -> list[dict[str, str]]:
-    """Return the notes behind the commitments, as far as they are not erased, for whoever compares them.
+    """Return the notes that have not been erased, with the salts needed to check their commitments.
 
     A commitment is base64url(SHA-256(salt || "note" || 0x00 || note)) without padding.
     """
-    kept = review.decisions.exclude(note_commitment="").order_by("pk")
+    decisions = review.decisions.exclude(note_commitment="").order_by("pk")
     return [
-        {"right": each.key, "note": each.note, "salt": bytes(each.note_salt).hex()}
-        for each in kept
-        if each.note_salt
+        {"right": decision.key, "note": decision.note, "salt": bytes(decision.note_salt).hex()}
+        for decision in decisions
+        if decision.note_salt
     ]
 
 

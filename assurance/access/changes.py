@@ -1,4 +1,4 @@
-"""What changed about access since the last review, as the log tells it."""
+"""Audit events that changed a project's access since its last review."""
 
 from typing import Final
 
@@ -30,19 +30,19 @@ _OF_PORTAL: Final = ("catalog.portal_permissions_changed",)
 
 
 def changes_since(project: Project, last: AccessReview | None) -> list[Event]:
-    """Return the newest events that changed who may do what since that review; three queries."""
-    live = Membership.objects.filter(project=project, ended_at=None)
+    """Return the latest access changes since the review ``last``. Runs three queries."""
+    memberships = Membership.objects.filter(project=project, ended_at=None)
     teams, roles = set(), set()
-    for team, role in live.values_list("team_id", "role_id"):
+    for team, role in memberships.values_list("team_id", "role_id"):
         teams.add(f"team/{team}")
         roles.add(f"role/{role}")
-    about = (
+    condition = (
         Q(project=project.slug, type__in=_IN_PROJECT)
         | Q(stream__in=teams, type__in=_OF_TEAMS)
         | Q(stream__in=roles, type__in=_OF_ROLES)
         | Q(type__in=_OF_PORTAL)
     )
-    found = Event.objects.filter(about).defer("entry", "leaf_hash", "body")
+    events = Event.objects.filter(condition).defer("entry", "leaf_hash", "body")
     if last is not None:
-        found = found.filter(recorded_at__gt=last.signed_at)
-    return with_sentences(found.order_by("-pk")[:SHOWN])
+        events = events.filter(recorded_at__gt=last.signed_at)
+    return with_sentences(events.order_by("-pk")[:SHOWN])

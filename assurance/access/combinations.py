@@ -1,7 +1,7 @@
-"""Combinations of rights in one hand that weaken the separation of duties: things to look at, not refusals.
+"""Separation-of-duties conflicts: risky combinations of permissions held by one account.
 
-Every one of them is allowed somewhere for a reason; the rules that never bend hold whoever has which rights
-(nobody signs their own change). A reviewer sees them beside the rights that make them up.
+Conflicts are warnings for reviewers, not errors, because each can be legitimate. Hard rules, such
+as the ban on approving your own change, apply regardless of permissions.
 """
 
 from collections import defaultdict
@@ -17,31 +17,49 @@ _SIGNS: Final = Permission.APPROVE_CHANGE.codename
 _ASKS: Final = Permission.SUBMIT_CHANGE.codename
 _CHOOSES: Final = Permission.ACTIVATE_POLICY.codename
 _GIVES_ROLES: Final = Permission.MANAGE_MEMBERS.codename
+_DESCRIPTIONS: Final = {
+    "asks-and-signs-all": "can request changes and approve for every approval rule ({rules})",
+    "several-rules": "can approve for several rules ({rules}), though only for one per change",
+    "chooses-policy-and-signs": "can both activate policies and approve changes",
+    "writes-and-chooses-policy": "can both edit and activate policies",
+    "administers-and-signs": "can both assign approver roles and approve changes",
+    "machine-with-signing-role": "is a service account with an approver role, but cannot approve",
+}
+
+
+def describe_conflict(name: str, signed_text: str) -> str:
+    """Return the display text for a conflict, including one stored in a signed review."""
+    rules = signed_text.partition("(")[2].rpartition(")")[0]
+    return _DESCRIPTIONS[name].format(rules=rules)
 
 
 @dataclass(frozen=True, kw_only=True)
 class Combination:
-    """What is odd.
+    """A separation-of-duties conflict.
 
     Attributes:
-        name: a stable word for machines.
-        environment: where; empty when it is about all of them.
-        sentence: without whose it is.
-        keys: the rights that make it up.
+        name: A stable, machine-readable identifier.
+        environment: The environment name, or empty if the conflict applies to all.
+        signed_text: The wording in review documents. It is hashed, so it must not change.
+        keys: The keys of the grants that cause the conflict.
     """
 
     name: str
     account: User
     environment: str
-    sentence: str
+    signed_text: str
     keys: frozenset[str]
 
     @property
+    def sentence(self) -> str:
+        """The description that is displayed after the account's name."""
+        return describe_conflict(self.name, self.signed_text)
+
+    @property
     def document(self) -> dict[str, Any]:
-        """It as JSON."""
         return {
             "name": self.name,
-            "sentence": self.sentence,
+            "sentence": self.signed_text,
             "account": self.account.pseudonym,
             "environment": self.environment or None,
             "rights": sorted(self.keys),
@@ -50,7 +68,7 @@ class Combination:
 
 @dataclass(frozen=True)
 class _Hand:
-    """One account's rights at one place."""
+    """One account's grants in one environment."""
 
     account: User
     place: Place
@@ -62,13 +80,18 @@ class _Hand:
 
     @property
     def rules(self) -> list[str]:
-        """The titles of the rules here for which the account counts."""
-        end = f" in {self.place.environment.name}"
-        counted = {each for right in self.rights for each in right.counts_for if each.endswith(end)}
+        """The titles of this environment's approval rules that the account can satisfy."""
+        suffix = f" in {self.place.environment.name}"
+        counted = {
+            rule_label
+            for right in self.rights
+            for rule_label in right.counts_for
+            if rule_label.endswith(suffix)
+        }
         return [
             rule.title or rule.name
             for rule in self.place.rules
-            if f"{rule.title or rule.name}{end}" in counted
+            if f"{rule.title or rule.name}{suffix}" in counted
         ]
 
     def with_verbs(self, *verbs: str) -> frozenset[str]:
@@ -76,84 +99,86 @@ class _Hand:
 
 
 def combinations_in(rights: Sequence[Right], places: Sequence[Place]) -> list[Combination]:
-    """Return what is odd, by account and along the path."""
+    """Return the conflicts, ordered by account and promotion order."""
     by_account: Mapping[int, list[Right]] = defaultdict(list)
     for right in rights:
         by_account[right.account.pk].append(right)
-    found: list[Combination] = []
-    for of_account in by_account.values():
+    conflicts: list[Combination] = []
+    for account_grants in by_account.values():
         for place in places:
-            here = [right for right in of_account if place.environment.name in right.environments]
-            hand = _Hand(of_account[0].account, place, here)
-            found.extend(each for rule in _RULES for each in rule(hand))
-    return _merged(found, places)
+            grants = [
+                right for right in account_grants if place.environment.name in right.environments
+            ]
+            access = _Hand(account_grants[0].account, place, grants)
+            conflicts.extend(conflict for rule in _RULES for conflict in rule(access))
+    return _merged(conflicts, places)
 
 
-def _asks_and_signs_all(hand: _Hand) -> Iterator[Combination]:
-    rules = hand.rules
-    if _ASKS in hand.verbs and rules and len(rules) == len(hand.place.rules):
+def _asks_and_signs_all(access: _Hand) -> Iterator[Combination]:
+    rules = access.rules
+    if _ASKS in access.verbs and rules and len(rules) == len(access.place.rules):
         yield _odd(
-            hand,
+            access,
             "asks-and-signs-all",
             f"asks for changes and counts for every approval rule ({', '.join(rules)})",
-            hand.with_verbs(_ASKS, _SIGNS),
+            access.with_verbs(_ASKS, _SIGNS),
         )
 
 
-def _several_rules(hand: _Hand) -> Iterator[Combination]:
-    rules = hand.rules
+def _several_rules(access: _Hand) -> Iterator[Combination]:
+    rules = access.rules
     if len(rules) > 1:
         yield _odd(
-            hand,
+            access,
             "several-rules",
             f"counts for {len(rules)} approval rules ({', '.join(rules)}), one of them at a time",
-            hand.with_verbs(_SIGNS),
+            access.with_verbs(_SIGNS),
         )
 
 
-def _chooses_and_signs(hand: _Hand) -> Iterator[Combination]:
-    if _SIGNS in hand.verbs and hand.account.is_person and _CHOOSES in hand.verbs:
+def _chooses_and_signs(access: _Hand) -> Iterator[Combination]:
+    if _SIGNS in access.verbs and access.account.is_person and _CHOOSES in access.verbs:
         yield _odd(
-            hand,
+            access,
             "chooses-policy-and-signs",
             "chooses the policy and signs under it",
-            hand.with_verbs(_CHOOSES, _SIGNS),
+            access.with_verbs(_CHOOSES, _SIGNS),
         )
 
 
-def _writes_and_chooses(hand: _Hand) -> Iterator[Combination]:
-    by_role = [right for right in hand.rights if right.way != Way.SUPERUSER]
+def _writes_and_chooses(access: _Hand) -> Iterator[Combination]:
+    by_role = [right for right in access.rights if right.way != Way.SUPERUSER]
     verbs = {verb for right in by_role for verb in right.verbs}
     if {EDIT_POLICIES, _CHOOSES} <= verbs:
         yield _odd(
-            hand,
+            access,
             "writes-and-chooses-policy",
             "writes policies and puts them in force",
-            hand.with_verbs(EDIT_POLICIES, _CHOOSES),
+            access.with_verbs(EDIT_POLICIES, _CHOOSES),
         )
 
 
-def _administers_and_signs(hand: _Hand) -> Iterator[Combination]:
-    if _SIGNS in hand.verbs and hand.account.is_person and _gives_access(hand):
+def _administers_and_signs(access: _Hand) -> Iterator[Combination]:
+    if _SIGNS in access.verbs and access.account.is_person and _gives_access(access):
         yield _odd(
-            hand,
+            access,
             "administers-and-signs",
             "decides who may sign, and signs",
-            hand.with_verbs(_GIVES_ROLES, MANAGE_PEOPLE, _SIGNS),
+            access.with_verbs(_GIVES_ROLES, MANAGE_PEOPLE, _SIGNS),
         )
 
 
-def _gives_access(hand: _Hand) -> bool:
-    return bool({_GIVES_ROLES, MANAGE_PEOPLE} & hand.verbs)
+def _gives_access(access: _Hand) -> bool:
+    return bool({_GIVES_ROLES, MANAGE_PEOPLE} & access.verbs)
 
 
-def _machine_signs(hand: _Hand) -> Iterator[Combination]:
-    if _SIGNS in hand.verbs and not hand.account.is_person:
+def _machine_signs(access: _Hand) -> Iterator[Combination]:
+    if _SIGNS in access.verbs and not access.account.is_person:
         yield _odd(
-            hand,
+            access,
             "machine-with-signing-role",
             "is a machine with a role that signs; Gatehouse withholds the signing",
-            hand.with_verbs(_SIGNS),
+            access.with_verbs(_SIGNS),
         )
 
 
@@ -167,32 +192,32 @@ _RULES: Final[Sequence[Callable[[_Hand], Iterator[Combination]]]] = (
 )
 
 
-def _odd(hand: _Hand, name: str, sentence: str, keys: frozenset[str]) -> Combination:
+def _odd(access: _Hand, name: str, sentence: str, keys: frozenset[str]) -> Combination:
     return Combination(
         name=name,
-        account=hand.account,
-        environment=hand.place.environment.name,
-        sentence=sentence,
+        account=access.account,
+        environment=access.place.environment.name,
+        signed_text=sentence,
         keys=keys,
     )
 
 
-def _merged(found: Sequence[Combination], places: Sequence[Place]) -> list[Combination]:
-    """Say once what is so in every environment."""
+def _merged(conflicts: Sequence[Combination], places: Sequence[Place]) -> list[Combination]:
+    """Merge a conflict that occurs in every environment into a single entry."""
     groups: dict[tuple[int, str, str], list[Combination]] = defaultdict(list)
-    for each in found:
-        groups[each.account.pk, each.name, each.sentence].append(each)
+    for conflict in conflicts:
+        groups[conflict.account.pk, conflict.name, conflict.sentence].append(conflict)
     merged: list[Combination] = []
     for group in groups.values():
         if len(group) == len(places) > 1:
-            keys = frozenset(key for each in group for key in each.keys)
+            keys = frozenset(key for conflict in group for key in conflict.keys)
             first = group[0]
             merged.append(
                 Combination(
                     name=first.name,
                     account=first.account,
                     environment="",
-                    sentence=first.sentence,
+                    signed_text=first.signed_text,
                     keys=keys,
                 )
             )

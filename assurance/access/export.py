@@ -1,4 +1,4 @@
-"""Access as a table that one takes away."""
+"""CSV export of project access and access reviews."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -19,27 +19,28 @@ SIGNED_HEADER: Final = (
 )  # fmt: skip
 
 
-def as_csv(access: Access, beside: Reviewed | None = None) -> bytes:
-    """Return one row per right, with the decisions of a review if there is one."""
-    odd = sentences_by_key(access)
+def as_csv(access: Access, progress: Reviewed | None = None) -> bytes:
+    """Return one CSV row per grant, including the review's decisions if a review is given."""
+    conflicts = sentences_by_key(access)
     rows = [
-        _row(right, odd, beside.decision_on(right) if beside else None) for right in access.rights
+        _row(right, conflicts, progress.decision_on(right) if progress else None)
+        for right in access.rights
     ]
     return document(HEADER, rows)
 
 
 def sentences_by_key(access: Access) -> Mapping[str, list[str]]:
-    """Return what is odd, by the rights that make it up."""
-    odd: dict[str, list[str]] = {}
-    for each in access.combinations:
-        where = f" in {each.environment}" if each.environment else ""
-        for key in each.keys:
-            odd.setdefault(key, []).append(f"{each.sentence}{where}")
-    return odd
+    """Return the conflict descriptions by grant key."""
+    conflicts: dict[str, list[str]] = {}
+    for combination in access.combinations:
+        suffix = f" in {combination.environment}" if combination.environment else ""
+        for key in combination.keys:
+            conflicts.setdefault(key, []).append(f"{combination.sentence}{suffix}")
+    return conflicts
 
 
 def _row(
-    right: Right, odd: Mapping[str, list[str]], decision: AccessDecision | None
+    right: Right, conflicts: Mapping[str, list[str]], decision: AccessDecision | None
 ) -> tuple[Any, ...]:
     account = right.account
     return (
@@ -56,7 +57,7 @@ def _row(
         right.given_by,
         right.until,
         right.last_used,
-        "; ".join(odd.get(right.key, ())),
+        "; ".join(conflicts.get(right.key, ())),
         decision.verdict if decision else None,
         decision.note if decision else None,
         decision.decided_by.username if decision else None,
@@ -65,28 +66,30 @@ def _row(
 
 
 def signed_csv(review: AccessReview) -> bytes:
-    """Return what was signed, row by row, with people by their pseudonyms as in the signed document."""
-    written = review.document or {}
-    odd: dict[str, list[str]] = {}
-    for each in written.get("combinations", ()):
-        for key in each["rights"]:
-            odd.setdefault(key, []).append(f"{each['name']} {each['environment'] or ''}".strip())
+    """Return a signed review as CSV. Users appear as pseudonyms, as in the signed document."""
+    signed = review.document or {}
+    conflicts: dict[str, list[str]] = {}
+    for item in signed.get("combinations", ()):
+        for key in item["rights"]:
+            conflicts.setdefault(key, []).append(
+                f"{item['name']} {item['environment'] or ''}".strip()
+            )
     rows = [
         (
-            each["account"],
-            each["kind"],
-            each["role"],
-            each["way"],
-            each["team"],
-            " ".join(each["environments"]),
-            " ".join(each["verbs"]),
-            "; ".join(each["counts_for"]),
-            each["until"],
-            "; ".join(odd.get(each["key"], ())),
-            each["verdict"],
-            each["decided_by"],
-            each["decided_at"],
+            item["account"],
+            item["kind"],
+            item["role"],
+            item["way"],
+            item["team"],
+            " ".join(item["environments"]),
+            " ".join(item["verbs"]),
+            "; ".join(item["counts_for"]),
+            item["until"],
+            "; ".join(conflicts.get(item["key"], ())),
+            item["verdict"],
+            item["decided_by"],
+            item["decided_at"],
         )
-        for each in (*written.get("rights", ()), *written.get("revoked", ()))
+        for item in (*signed.get("rights", ()), *signed.get("revoked", ()))
     ]
     return document(SIGNED_HEADER, rows)

@@ -1,4 +1,4 @@
-"""The forms of access reviews."""
+"""Access review forms."""
 
 from datetime import date, datetime
 from typing import Any
@@ -12,16 +12,14 @@ from releases.forms.holders import AccountField, holders_of, offer
 
 
 class OpenReviewForm(forms.Form):
-    """Who is to review access, and until when."""
-
     owner = AccountField(
-        label="Who signs it",
-        help_text="One of those who may give and take roles here.",
+        label="Owner",
+        help_text="The user who signs the review. They must be able to manage this project's members.",
     )
     due_at = DayField(
-        label="Until",
+        label="Due date",
         required=False,
-        help_text="Two weeks from now unless you say otherwise.",
+        help_text="Defaults to two weeks from today.",
     )
 
     def __init__(self, project: Project, data: Any = None) -> None:
@@ -31,14 +29,12 @@ class OpenReviewForm(forms.Form):
         offer(self.fields["owner"], managers.order_by("username"))
 
     def clean_due_at(self) -> datetime | None:
-        """Return the end of that day."""
+        """Return the end of the selected day."""
         day: date | None = self.cleaned_data["due_at"]
         return end_of(day) if day else None
 
 
 class SignReviewForm(forms.Form):
-    """The owner's signature."""
-
     digest = forms.CharField(max_length=71, widget=forms.HiddenInput)
     comment = forms.CharField(
         label="Comment",

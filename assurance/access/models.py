@@ -1,4 +1,4 @@
-"""Access reviews: somebody looked through who may do what in a project, decided, and signed."""
+"""Access reviews and their decisions."""
 
 from typing import Any
 
@@ -9,18 +9,16 @@ from catalog.models import DIGEST, Project
 
 
 class AccessReviewState(models.TextChoices):
-    """Where a review stands."""
-
     OPEN = "open", "Open"
     SIGNED = "signed", "Signed"
 
 
 class AccessReview(models.Model):
-    """One review of one project. Signed once; then it never changes."""
+    """An access review of one project. Immutable once signed."""
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="access_reviews")
     owner = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
-    """Who signs it."""
+    """The user who signs the review."""
     state = models.CharField(
         max_length=10, choices=AccessReviewState, default=AccessReviewState.OPEN
     )
@@ -30,8 +28,7 @@ class AccessReview(models.Model):
     signed_at = models.DateTimeField(null=True, blank=True)
     comment = models.TextField(blank=True, max_length=4000)
     document = models.JSONField(null=True)
-    """What was signed: rights, decisions and combinations, with people by their pseudonyms and notes by
-    their commitments."""
+    """The signed grants, decisions and conflicts. Users appear as pseudonyms and notes as commitments."""
     digest = models.CharField(max_length=71, blank=True, validators=[DIGEST])
 
     class Meta:
@@ -59,29 +56,27 @@ class AccessReview(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The stream of its events."""
         return f"access-review/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         return {"type": "access-review", "id": self.pk, "label": str(self)}
 
     @property
     def audit_project(self) -> str:
-        """The project's slug."""
         return self.project.slug
 
 
 class AccessVerdict(models.TextChoices):
-    """What becomes of a right."""
-
     KEEP = "keep", "Keep"
     REVOKE = "revoke", "Revoke"
 
 
 class AccessDecision(models.Model):
-    """What was decided about one right. ``right`` is what it was then; another one is decided anew."""
+    """The decision for one grant.
+
+    ``right`` is a snapshot of the grant. If the grant changes, it needs a new decision.
+    """
 
     review = models.ForeignKey(AccessReview, models.PROTECT, related_name="decisions")
     key = models.CharField(max_length=120)
@@ -91,7 +86,7 @@ class AccessDecision(models.Model):
     note = models.CharField(max_length=500, blank=True)
     note_salt = models.BinaryField(default=b"")
     note_commitment = models.CharField(max_length=43, blank=True)
-    """Stands for the note in what is signed, so that the words can be erased and the signature holds."""
+    """Replaces the note in the signed document, so erasing the note keeps the digest valid."""
     decided_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     decided_at = models.DateTimeField()
 

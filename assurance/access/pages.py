@@ -1,4 +1,4 @@
-"""Who may do what in a project, and the reviews of it."""
+"""Pages for project access and access reviews."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -19,6 +19,7 @@ from assurance.access.actions.decide import Wish, decide_access
 from assurance.access.actions.open_review import open_access_review
 from assurance.access.actions.sign import sign_access_review
 from assurance.access.changes import changes_since
+from assurance.access.combinations import describe_conflict
 from assurance.access.export import as_csv, sentences_by_key, signed_csv
 from assurance.access.forms import OpenReviewForm, SignReviewForm
 from assurance.access.looking import looked_at_by, may_look
@@ -32,9 +33,9 @@ from catalog.views.page import Page, PageAction
 from catalog.views.projects import Crumbs, ProjectPage
 
 LOOKS: Final = {
-    ReviewDue.FIRST: ("Not reviewed yet", "neutral", "calendar-event"),
+    ReviewDue.FIRST: ("Never reviewed", "neutral", "calendar-event"),
     ReviewDue.CURRENT: ("Reviewed", "good", "circle-check"),
-    ReviewDue.OPEN: ("Under review", "active", "list-check"),
+    ReviewDue.OPEN: ("In review", "active", "list-check"),
     ReviewDue.DUE: ("Due soon", "warn", "calendar-event"),
     ReviewDue.OVERDUE: ("Overdue", "bad", "alert-octagon"),
 }
@@ -45,79 +46,75 @@ _ADMINISTERS: Final = (
     Permission.MANAGE_SERVICE_ACCOUNTS.codename,
 )
 _POWERS: Final = (
-    ("Ask for changes", (Permission.SUBMIT_CHANGE.codename,)),
-    ("Start again or stop deployments", (Permission.DEPLOY.codename,)),
-    ("Choose the policy", (Permission.ACTIVATE_POLICY.codename,)),
-    ("Write policies", (EDIT_POLICIES,)),
+    ("Request changes", (Permission.SUBMIT_CHANGE.codename,)),
+    ("Retry or stop deployments", (Permission.DEPLOY.codename,)),
+    ("Activate policies", (Permission.ACTIVATE_POLICY.codename,)),
+    ("Edit policies", (EDIT_POLICIES,)),
     ("Administer", _ADMINISTERS),
 )
 
 
 class ReviewsPage(Page):
-    """``/access-reviews/``: how each project stands."""
+    """``/access-reviews/``: the review status of each project."""
 
     template_name = "releases/access/reviews.html"
 
     def context(self) -> dict[str, Any]:
-        """List the projects whose access the account may look at."""
         projects = looked_at_by(self.caller)
         if not projects:
             raise Http404
-        return {"rows": [_standing_row(each) for each in reviews_of(projects)]}
+        return {"rows": [_standing_row(item) for item in reviews_of(projects)]}
 
 
 class AccessPage(ProjectPage):
-    """``/projects/<slug>/access/``: who may do what where, what is odd about it, and the reviews."""
+    """``/projects/<slug>/access/``: permissions by environment, conflicts and past reviews."""
 
     template_name = "releases/access/access.html"
     tab = "catalog:project-members"
 
     @cached_property
     def project(self) -> Project:
-        """The project of the address; also for who reads the whole log, and has no role in it."""
+        """The project in the URL. Users who can read the whole audit log need no role in it."""
         slug = self.kwargs["slug"]
-        found = Project.objects.visible_to(self.caller).filter(slug=slug).first()
-        if found is None and reach_of(self.caller).whole:
-            found = Project.objects.filter(slug=slug).first()
-        if found is None:
+        project = Project.objects.visible_to(self.caller).filter(slug=slug).first()
+        if project is None and reach_of(self.caller).whole:
+            project = Project.objects.filter(slug=slug).first()
+        if project is None:
             raise Http404
-        return found
+        return project
 
     @property
     def crumbs(self) -> Crumbs:
-        """The way here."""
         return [("Access reviews", reverse("audit:access-reviews"))]
 
     @cached_property
     def access(self) -> Access:
-        """Who may do what now."""
+        """The project's current access. Raises PermissionDenied if the user cannot view it."""
         if not may_look(self.caller, self.project):
             raise PermissionDenied(
-                "Who may do what here is for those who audit the project or give its roles: a role that "
-                "reads the audit log or gives roles there would allow it."
+                "To view access in this project, you need a role that can read its audit log or "
+                "manage its members."
             )
         return access_in(self.project)
 
     def context(self) -> dict[str, Any]:
-        """Show everything about access."""
         access = self.access
-        [standing] = reviews_of([self.project])
+        [review_status] = reviews_of([self.project])
         reviews = self.project.access_reviews.select_related("owner").defer("document")
         may_manage = self.permissions.may(Permission.MANAGE_MEMBERS)
         return {
             **super().context(),
             "is_inside": self.permissions.may(Permission.VIEW_PROJECT),
-            "standing": _standing_row(standing),
+            "standing": _standing_row(review_status),
             "places": [_place(place, access.rights) for place in access.places],
             "rows": _rows(access),
             "combinations": access.combinations,
-            "changes": changes_since(self.project, standing.last),
+            "changes": changes_since(self.project, review_status.last),
             "reviews": reviews[:MOST_REVIEWS],
-            "form": OpenReviewForm(self.project) if may_manage and not standing.open else None,
+            "form": OpenReviewForm(self.project) if may_manage and not review_status.open else None,
         }
 
     def back(self) -> str:
-        """Return the address of this page."""
         return reverse("audit:access", args=[self.project.slug])
 
 
@@ -125,21 +122,18 @@ class OpenReview(PageAction, AccessPage):
     """``/projects/<slug>/access/open/``."""
 
     def form(self, data: Any = None) -> forms.Form:
-        """Return the form for this project."""
         return OpenReviewForm(self.project, data)
 
     def act(self, fields: dict[str, Any]) -> HttpResponse:
-        """Open a review."""
         review = open_access_review(self.project, **fields, by=self.caller)
-        messages.success(self.request, f"The {review} is open.")
+        messages.success(self.request, f"Started {review}.")
         return redirect("audit:access-review", pk=review.pk)
 
 
 class AccessExport(AccessPage):
-    """``/projects/<slug>/access/export/<kind>/``: as CSV or JSON."""
+    """``/projects/<slug>/access/export.<kind>``: download as CSV or JSON."""
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Return the file."""
         name = f"access-{self.project.slug}"
         if kwargs["kind"] == "csv":
             return _file(as_csv(self.access), f"{name}.csv")
@@ -147,27 +141,26 @@ class AccessExport(AccessPage):
 
 
 class ReviewPage(Page):
-    """``/access-reviews/<pk>/``: the rights, what is decided about them, and the owner's signature."""
+    """``/access-reviews/<pk>/``: the grants, their decisions and the sign-off form."""
 
     template_name = "releases/access/review.html"
 
     @cached_property
     def review(self) -> AccessReview:
-        """The review of the address; 404 for one whose project's access the caller may not look at."""
+        """The review in the URL. Raises Http404 if the user cannot view the project's access."""
         rows = AccessReview.objects.select_related("project", "owner", "opened_by")
-        found = rows.filter(pk=min(self.kwargs["pk"], 2**63 - 1)).first()
-        if found is None or not may_look(self.caller, found.project):
+        review = rows.filter(pk=min(self.kwargs["pk"], 2**63 - 1)).first()
+        if review is None or not may_look(self.caller, review.project):
             raise Http404
-        return found
+        return review
 
     @cached_property
     def reviewed(self) -> Reviewed:
-        """An open one beside access as it is now."""
+        """The open review combined with the project's current access."""
         return reviewed(self.review)
 
     @property
     def crumbs(self) -> Crumbs:
-        """The way here."""
         slug = self.review.project.slug
         return [
             ("Access reviews", reverse("audit:access-reviews")),
@@ -175,32 +168,31 @@ class ReviewPage(Page):
         ]
 
     def context(self) -> dict[str, Any]:
-        """Show an open one with its forms, a signed one as it was signed."""
+        """Return the forms for an open review, or the signed document for a signed one."""
         common = {"review": self.review, "crumbs": self.crumbs}
         if self.review.state == AccessReviewState.SIGNED:
             return {**common, "signed": _signed(self.review)}
-        found = self.reviewed
+        progress = self.reviewed
         may_decide = self.caller.is_person and allowed(
             self.caller, Permission.MANAGE_MEMBERS, self.review.project
         )
-        [standing] = reviews_of([self.review.project])
+        [review_status] = reviews_of([self.review.project])
         return {
             **common,
-            "standing": _standing_row(standing),
-            "rows": _rows(found.access, found, self.caller),
-            "combinations": found.access.combinations,
-            "revoked": found.revoked,
-            "undecided": len(found.undecided),
-            "left": found.to_revoke,
+            "standing": _standing_row(review_status),
+            "rows": _rows(progress.access, progress, self.caller),
+            "combinations": progress.access.combinations,
+            "revoked": progress.revoked,
+            "undecided": len(progress.undecided),
+            "left": progress.to_revoke,
             "may_decide": may_decide,
             "is_owner": self.review.owner_id == self.caller.pk,
-            "digest": found.digest,
-            "form": SignReviewForm(initial={"digest": found.digest}),
-            "changes": changes_since(self.review.project, standing.last),
+            "digest": progress.digest,
+            "form": SignReviewForm(initial={"digest": progress.digest}),
+            "changes": changes_since(self.review.project, review_status.last),
         }
 
     def back(self) -> str:
-        """Return the address of this page."""
         return reverse("audit:access-review", args=[self.review.pk])
 
 
@@ -208,14 +200,14 @@ class DecideAccess(PageAction, ReviewPage):
     """``/access-reviews/<pk>/decide/``."""
 
     def act(self, fields: dict[str, Any]) -> HttpResponse | str:
-        """Keep the decisions and carry out the revocations."""
-        refused = decide_access(self.review, _wishes(self.request), by=self.caller)
-        for sentence in refused:
-            messages.error(self.request, sentence)
-        return redirect(self.back()) if refused else "The decisions are kept."
+        """Save the decisions and apply the revocations."""
+        errors = decide_access(self.review, _wishes(self.request), by=self.caller)
+        for message in errors:
+            messages.error(self.request, message)
+        return redirect(self.back()) if errors else "Decisions saved."
 
     def show(self, status: int = HTTPStatus.OK, **instead: Any) -> HttpResponse:
-        """Show access as it is after what was refused."""
+        """Render the page with access reloaded, because a failed action may have changed it."""
         self.__dict__.pop("reviewed", None)
         return super().show(status, **instead)
 
@@ -226,21 +218,19 @@ class SignReview(PageAction, ReviewPage):
     form_class = SignReviewForm
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Sign it."""
         review = sign_access_review(self.review, **fields, by=self.caller)
-        return f"The {review} is signed."
+        return f"Signed {review}."
 
 
 class ReviewExport(ReviewPage):
-    """``/access-reviews/<pk>/export/<kind>/``: as CSV or JSON; of a signed one what was signed."""
+    """``/access-reviews/<pk>/export.<kind>``: download as CSV or JSON."""
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Return the file."""
         review, name = self.review, f"access-review-{self.review.pk}"
         is_signed = review.state == AccessReviewState.SIGNED
         if kwargs["kind"] == "csv":
-            found = None if is_signed else self.reviewed
-            data = as_csv(found.access, found) if found else signed_csv(review)
+            progress = None if is_signed else self.reviewed
+            data = as_csv(progress.access, progress) if progress else signed_csv(review)
             return _file(data, f"{name}.csv")
         document = review.document if is_signed else self.reviewed.document
         digest = review.digest if is_signed else self.reviewed.digest
@@ -251,30 +241,30 @@ class ReviewExport(ReviewPage):
 
 
 def _wishes(request: HttpRequest) -> Mapping[str, Wish]:
-    """Return the decisions that the page sent: a verdict and a note per right."""
-    wishes = {}
+    """Return the submitted verdict and note for each grant."""
+    decisions = {}
     for name, verdict in request.POST.items():
         prefix, _, key = name.partition(":")
         if prefix == "verdict" and verdict:
             note = request.POST.get(f"note:{key}", "")
-            wishes[key] = Wish(str(verdict), str(note))
-    return wishes
+            decisions[key] = Wish(str(verdict), str(note))
+    return decisions
 
 
-def _standing_row(standing: ProjectReview) -> dict[str, Any]:
-    label, tone, icon = LOOKS[standing.standing]
-    return {"standing": standing, "label": label, "tone": tone, "icon": icon}
+def _standing_row(review_status: ProjectReview) -> dict[str, Any]:
+    label, tone, icon = LOOKS[review_status.standing]
+    return {"standing": review_status, "label": label, "tone": tone, "icon": icon}
 
 
 def _rows(
-    access: Access, beside: Reviewed | None = None, caller: User | None = None
+    access: Access, progress: Reviewed | None = None, caller: User | None = None
 ) -> list[dict[str, Any]]:
-    odd = sentences_by_key(access)
+    conflicts = sentences_by_key(access)
     return [
         {
             "right": right,
-            "odd": odd.get(right.key, []),
-            "decision": beside.decision_on(right) if beside else None,
+            "odd": conflicts.get(right.key, []),
+            "decision": progress.decision_on(right) if progress else None,
             "is_own": caller is not None and right.account.pk == caller.pk,
         }
         for right in access.rights
@@ -282,20 +272,20 @@ def _rows(
 
 
 def _place(place: Place, rights: Sequence[Right]) -> dict[str, Any]:
-    """Return who may do what in one environment: by approval rule, and by verb."""
-    here = [right for right in rights if place.environment.name in right.environments]
-    end = f" in {place.environment.name}"
+    """Return the users of one environment by approval rule and by permission."""
+    grants = [right for right in rights if place.environment.name in right.environments]
+    suffix = f" in {place.environment.name}"
     rules = []
     for rule in place.rules:
         title = rule.title or rule.name
-        names = _names(right for right in here if f"{title}{end}" in right.counts_for)
-        rules.append({"title": f"Sign for {title} ({rule.required} needed)", "names": names})
+        names = _names(right for right in grants if f"{title}{suffix}" in right.counts_for)
+        rules.append({"title": f"Approve for {title} ({rule.required} required)", "names": names})
     verbs = [
         {
             "title": title,
-            "names": _names(right for right in here if right.effective_verbs & set(wanted)),
+            "names": _names(right for right in grants if right.effective_verbs & set(codenames)),
         }
-        for title, wanted in _POWERS
+        for title, codenames in _POWERS
     ]
     return {"environment": place.environment, "may": [*rules, *verbs]}
 
@@ -305,25 +295,30 @@ def _names(rights: Any) -> list[str]:
 
 
 def _signed(review: AccessReview) -> dict[str, Any]:
-    """Return what was signed, with people by the names they have now; one query."""
+    """Return the signed document with the users' current names. Runs one query."""
     document: Mapping[str, Any] = review.document or {}
-    every = [*document["rights"], *document["revoked"]]
-    pseudonyms = {each[name] for each in every for name in ("account", "decided_by") if each[name]}
-    pseudonyms |= {each["account"] for each in document["combinations"]}
+    grants = [*document["rights"], *document["revoked"]]
+    pseudonyms = {item[name] for item in grants for name in ("account", "decided_by") if item[name]}
+    pseudonyms |= {item["account"] for item in document["combinations"]}
     names: dict[str, str] = defaultdict(
         str,
         {
-            each.pseudonym: each.display_name
-            for each in User.objects.filter(pseudonym__in=pseudonyms)
+            item.pseudonym: item.display_name
+            for item in User.objects.filter(pseudonym__in=pseudonyms)
         },
     )
     return {
         "rows": [
-            {**each, "name": names[each["account"]], "by": names[each["decided_by"]]}
-            for each in every
+            {**item, "name": names[item["account"]], "by": names[item["decided_by"]]}
+            for item in grants
         ],
         "combinations": [
-            {**each, "who": names[each["account"]]} for each in document["combinations"]
+            {
+                **item,
+                "who": names[item["account"]],
+                "sentence": describe_conflict(item["name"], item["sentence"]),
+            }
+            for item in document["combinations"]
         ],
         "kept": len(document["rights"]),
         "revoked": len(document["revoked"]),

@@ -1,4 +1,4 @@
-"""When access of which project was last reviewed, and whether the next review is due."""
+"""Access review schedule: each project's last review and next due date."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -12,15 +12,13 @@ from assurance.access.models import AccessReview, AccessReviewState
 from catalog.models import Project
 
 INTERVAL: Final = timedelta(days=90)
-"""Between two reviews; a compliance check allows two days more."""
+"""The time between reviews. The compliance check allows two more days."""
 SOON: Final = timedelta(days=14)
 
 
 class ReviewDue(StrEnum):
-    """How a project stands."""
-
     FIRST = "first"
-    """Nobody has reviewed it yet, and the first review is not due soon."""
+    """The project has never been reviewed, and its first review is not due soon."""
     CURRENT = "current"
     OPEN = "open"
     DUE = "due"
@@ -29,10 +27,10 @@ class ReviewDue(StrEnum):
 
 @dataclass(frozen=True, kw_only=True)
 class ProjectReview:
-    """The reviews of one project.
+    """The access review status of one project.
 
     Attributes:
-        due_at: of the open review, or else when the next one (or the first) should be signed.
+        due_at: The due date of the open review, or of the next review if none is open.
     """
 
     project: Project
@@ -43,17 +41,22 @@ class ProjectReview:
 
 
 def reviews_of(projects: Iterable[Project]) -> list[ProjectReview]:
-    """Return how each project stands; two queries for any number of them."""
-    listed = list(projects)
-    reviews = AccessReview.objects.filter(project__in=listed).select_related("owner", "project")
+    """Return the review status of each project. Runs two queries."""
+    project_list = list(projects)
+    reviews = AccessReview.objects.filter(project__in=project_list).select_related(
+        "owner", "project"
+    )
     signed = reviews.filter(state=AccessReviewState.SIGNED).defer("document")
     last = {
-        each.project_id: each
-        for each in signed.order_by("project_id", "-id").distinct("project_id")
+        review.project_id: review
+        for review in signed.order_by("project_id", "-id").distinct("project_id")
     }
-    opened = {each.project_id: each for each in reviews.filter(state=AccessReviewState.OPEN)}
+    opened = {review.project_id: review for review in reviews.filter(state=AccessReviewState.OPEN)}
     now = timezone.now()
-    return [_standing(each, last.get(each.pk), opened.get(each.pk), now) for each in listed]
+    return [
+        _standing(project, last.get(project.pk), opened.get(project.pk), now)
+        for project in project_list
+    ]
 
 
 def _standing(
@@ -62,11 +65,11 @@ def _standing(
     since = (last.signed_at if last else None) or project.created_at
     due_at = opened.due_at if opened else since + INTERVAL
     if due_at < now:
-        standing = ReviewDue.OVERDUE
+        status = ReviewDue.OVERDUE
     elif opened:
-        standing = ReviewDue.OPEN
+        status = ReviewDue.OPEN
     elif due_at - now < SOON:
-        standing = ReviewDue.DUE
+        status = ReviewDue.DUE
     else:
-        standing = ReviewDue.CURRENT if last else ReviewDue.FIRST
-    return ProjectReview(project=project, last=last, open=opened, due_at=due_at, standing=standing)
+        status = ReviewDue.CURRENT if last else ReviewDue.FIRST
+    return ProjectReview(project=project, last=last, open=opened, due_at=due_at, standing=status)

@@ -1,7 +1,7 @@
-"""Every right that somebody holds in a project: what it allows where, how they got it, when it was used.
+"""A project's access grants: their permissions, origin and last use.
 
-A right is one membership of one account (its own, or its team's), a portal permission that reaches into
-every project, or a superuser's standing. It is derived when it is asked for; nothing here is stored.
+A grant is an account's direct or team membership, a global permission, or superuser status. Grants
+are computed on demand and never stored.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -29,22 +29,22 @@ PORTAL_TITLES: Final = {
 }
 
 POWERS: Final[Mapping[str, str]] = {
-    Permission.SUBMIT_CHANGE.codename: "asks",
-    Permission.APPROVE_CHANGE.codename: "signs",
-    Permission.DEPLOY.codename: "deploys",
-    Permission.ACTIVATE_POLICY.codename: "chooses the policy",
-    EDIT_POLICIES: "writes policies",
-    Permission.MANAGE_PROJECT.codename: "administers",
-    Permission.MANAGE_MEMBERS.codename: "gives roles",
-    Permission.MANAGE_SERVICE_ACCOUNTS.codename: "gives tokens",
-    MANAGE_PEOPLE: "manages people",
-    Permission.REGISTER_ARTIFACT.codename: "builds",
-    Permission.SEAL_RELEASE.codename: "seals",
-    Permission.ADD_EVIDENCE.codename: "reports",
-    Permission.VIEW_AUDIT.codename: "audits",
-    Permission.VIEW_PROJECT.codename: "looks",
+    Permission.SUBMIT_CHANGE.codename: "request changes",
+    Permission.APPROVE_CHANGE.codename: "approve",
+    Permission.DEPLOY.codename: "deploy",
+    Permission.ACTIVATE_POLICY.codename: "activate policies",
+    EDIT_POLICIES: "edit policies",
+    Permission.MANAGE_PROJECT.codename: "manage project",
+    Permission.MANAGE_MEMBERS.codename: "manage members",
+    Permission.MANAGE_SERVICE_ACCOUNTS.codename: "manage service accounts",
+    MANAGE_PEOPLE: "manage users",
+    Permission.REGISTER_ARTIFACT.codename: "register artifacts",
+    Permission.SEAL_RELEASE.codename: "create releases",
+    Permission.ADD_EVIDENCE.codename: "add evidence",
+    Permission.VIEW_AUDIT.codename: "read audit log",
+    Permission.VIEW_PROJECT.codename: "view",
 }
-"""A word for each verb, the ones that weigh most first."""
+"""A short label for each permission, most privileged first."""
 
 _USES: Final[Mapping[str, Collection[str]]] = {
     Permission.SUBMIT_CHANGE.codename: {"releases.submitted", "releases.withdrawn"},
@@ -91,14 +91,14 @@ _USES: Final[Mapping[str, Collection[str]]] = {
     Permission.SEAL_RELEASE.codename: {"releases.sealed"},
     Permission.ADD_EVIDENCE.codename: {"releases.evidence_added"},
 }
-"""The events that show a verb in use."""
+"""The event types that show that a permission was used."""
 
 _NOT_FOR_MACHINES: Final = frozenset(each.codename for each in ONLY_PEOPLE)
 _NOT_BY_STANDING: Final = frozenset({Permission.APPROVE_CHANGE.codename})
 
 
 class Way(StrEnum):
-    """How somebody got a right."""
+    """How an account received a grant."""
 
     DIRECT = "direct"
     TEAM = "team"
@@ -108,19 +108,19 @@ class Way(StrEnum):
 
 @dataclass(frozen=True, kw_only=True)
 class Right:
-    """One right of one account.
+    """One access grant of one account.
 
     Attributes:
-        role: the role's slug, the portal permission, or ``superuser``.
-        title: its name for people.
-        team: through which, if through one.
-        membership: whose end would end it, if it comes from one.
-        verbs: codenames, as the role names them: a machine's role may name more than a machine holds.
-        environments: where those of its verbs that belong to environments hold.
-        until: when it ends by itself.
-        given_by: the name of who gave it; empty when no membership says.
-        counts_for: approval rules for which its holder counts by it: ``Security in production``.
-        last_used: when an event last showed one of its verbs in use, in this project or for all of them.
+        role: The role slug, the global permission's codename, or ``superuser``.
+        title: The display name. It is part of the signed review document.
+        team: The team that provides the grant, if any.
+        membership: The membership that provides the grant, if any.
+        verbs: The role's permission codenames, including any denied to service accounts.
+        environments: The environments in which environment-level permissions apply.
+        until: The expiry time.
+        given_by: The name of the user who created the membership, if any.
+        counts_for: The approval rules the holder can satisfy, such as ``Security in production``.
+        last_used: When one of the permissions was last used, in this project or globally.
     """
 
     account: User
@@ -139,32 +139,34 @@ class Right:
 
     @property
     def key(self) -> str:
-        """Its name in decisions: the same as long as it is the same right."""
-        what = f"membership-{self.membership.pk}" if self.membership else f"{self.way}-{self.role}"
-        return f"{what}.{self.account.pseudonym}"
+        """The stable identifier that decisions refer to."""
+        source = (
+            f"membership-{self.membership.pk}" if self.membership else f"{self.way}-{self.role}"
+        )
+        return f"{source}.{self.account.pseudonym}"
 
     @property
     def effective_verbs(self) -> frozenset[str]:
-        """The verbs that its holder really has by it."""
+        """The permission codenames that the account actually has through this grant."""
         return self.verbs if self.account.is_person else self.verbs - _NOT_FOR_MACHINES
 
     @property
     def powers(self) -> list[str]:
-        """What it allows, in a word each."""
-        return [word for verb, word in POWERS.items() if verb in self.effective_verbs]
+        """The labels of the effective permissions."""
+        return [label for codename, label in POWERS.items() if codename in self.effective_verbs]
 
     @property
     def how(self) -> str:
-        """How they got it, in words."""
+        """A description of the grant's origin."""
         if self.way == Way.TEAM:
-            return f"through the team {self.team}"
+            return f"through team {self.team}"
         if self.way == Way.DIRECT:
-            return f"given by {self.given_by}" if self.given_by else "given"
-        return "for the whole portal"
+            return f"granted by {self.given_by}" if self.given_by else "granted directly"
+        return "instance-wide"
 
     @property
     def document(self) -> dict[str, Any]:
-        """It as JSON, with its holder by the pseudonym."""
+        """The grant as JSON, with the account's pseudonym. Stored decisions are compared with it."""
         return {
             "key": self.key,
             "account": self.account.pseudonym,
@@ -182,33 +184,33 @@ class Right:
 
 @dataclass(frozen=True)
 class Place:
-    """An environment with the approval rules in force there."""
+    """An environment and its active approval rules."""
 
     environment: Environment
     rules: tuple[ApprovalRule, ...]
 
 
 def places_of(project: Project) -> list[Place]:
-    """Return the environments along the path, each with its rules; three queries."""
+    """Return the environments in promotion order with their rules. Runs three queries."""
     environments = list(project.environments.in_use().order_by("position"))
     rules = {
         pk: tuple(dict.fromkeys(effective.policy.every_rule))
         for pk, effective in effective_policies(environments).items()
         if effective.policy
     }
-    return [Place(each, rules.get(each.pk, ())) for each in environments]
+    return [Place(environment, rules.get(environment.pk, ())) for environment in environments]
 
 
 def rights_in(project: Project, places: Sequence[Place]) -> list[Right]:
-    """Return every right in force, by the names of their holders; a constant number of queries."""
-    found = [
+    """Return all active grants, sorted by account name, in a constant number of queries."""
+    grants = [
         *_by_membership(project, places),
         *_by_portal_permission(places),
         *_by_standing(places),
     ]
-    used = _last_uses(project, {right.account.pseudonym for right in found})
+    last_uses = _last_uses(project, {right.account.pseudonym for right in grants})
     return sorted(
-        (_with_use(right, used) for right in found),
+        (_with_use(right, last_uses) for right in grants),
         key=lambda right: (right.account.display_name.casefold(), right.account.pk, right.key),
     )
 
@@ -221,11 +223,15 @@ def _by_membership(project: Project, places: Sequence[Place]) -> Iterator[Right]
         .prefetch_related("environments", "team__members")
     )
     for membership in memberships:
-        only = {environment.pk for environment in membership.environments.all()}
-        here = [place for place in places if not only or place.environment.pk in only]
+        environment_ids = {environment.pk for environment in membership.environments.all()}
+        in_scope = [
+            place
+            for place in places
+            if not environment_ids or place.environment.pk in environment_ids
+        ]
         for account in _holders(membership):
             if account.is_active:
-                yield _membership_right(membership, account, here)
+                yield _membership_right(membership, account, in_scope)
 
 
 def _holders(membership: Membership) -> Collection[User]:
@@ -234,7 +240,7 @@ def _holders(membership: Membership) -> Collection[User]:
     return list(membership.team.members.all())
 
 
-def _membership_right(membership: Membership, account: User, here: Sequence[Place]) -> Right:
+def _membership_right(membership: Membership, account: User, in_scope: Sequence[Place]) -> Right:
     verbs = frozenset(membership.role.permissions)
     return Right(
         account=account,
@@ -242,23 +248,23 @@ def _membership_right(membership: Membership, account: User, here: Sequence[Plac
         role=membership.role.slug,
         title=membership.role.title,
         verbs=verbs,
-        environments=tuple(place.environment.name for place in here),
+        environments=tuple(place.environment.name for place in in_scope),
         team=membership.team,
         membership=membership,
         until=membership.expires_at,
         given_at=membership.created_at,
         given_by=membership.created_by.display_name,
-        counts_for=tuple(_counts_for(membership, account, verbs, here)),
+        counts_for=tuple(_counts_for(membership, account, verbs, in_scope)),
     )
 
 
 def _counts_for(
-    membership: Membership, account: User, verbs: frozenset[str], here: Sequence[Place]
+    membership: Membership, account: User, verbs: frozenset[str], in_scope: Sequence[Place]
 ) -> Iterator[str]:
     if Permission.APPROVE_CHANGE.codename not in verbs or not account.is_person:
         return
     team = membership.team.slug if membership.team else None
-    for place in here:
+    for place in in_scope:
         for rule in place.rules:
             if (
                 membership.role.slug in rule.roles
@@ -288,21 +294,21 @@ def _by_portal_permission(places: Sequence[Place]) -> Iterator[Right]:
 
 
 def _by_standing(places: Sequence[Place]) -> Iterator[Right]:
-    everything = frozenset({*(each.codename for each in Permission), *PORTAL_TITLES})
+    all_codenames = frozenset({*(permission.codename for permission in Permission), *PORTAL_TITLES})
     for account in User.objects.filter(is_superuser=True, is_active=True):
         yield Right(
             account=account,
             way=Way.SUPERUSER,
             role="superuser",
             title="Superuser",
-            verbs=everything - _NOT_BY_STANDING,
+            verbs=all_codenames - _NOT_BY_STANDING,
             environments=tuple(place.environment.name for place in places),
         )
 
 
 def _last_uses(project: Project, pseudonyms: Collection[str]) -> dict[tuple[str, str], datetime]:
-    """Return (pseudonym, event type) → when it last happened; one query."""
-    types = {each for group in _USES.values() for each in group}
+    """Return the latest event time for each (pseudonym, event type). Runs one query."""
+    types = {event_type for group in _USES.values() for event_type in group}
     events = Event.objects.filter(
         Q(project=project.slug) | Q(project=None), actor__in=pseudonyms, type__in=types
     )
@@ -310,12 +316,12 @@ def _last_uses(project: Project, pseudonyms: Collection[str]) -> dict[tuple[str,
     return {(actor, name): at for actor, name, at in rows}
 
 
-def _with_use(right: Right, used: Mapping[tuple[str, str], datetime]) -> Right:
+def _with_use(right: Right, last_uses: Mapping[tuple[str, str], datetime]) -> Right:
     times = [
-        used[right.account.pseudonym, name]
-        for verb in right.effective_verbs
-        for name in _USES.get(verb, ())
-        if (right.account.pseudonym, name) in used
+        last_uses[right.account.pseudonym, name]
+        for codename in right.effective_verbs
+        for name in _USES.get(codename, ())
+        if (right.account.pseudonym, name) in last_uses
     ]
 
     return replace(right, last_used=max(times, default=None))

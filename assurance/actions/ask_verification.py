@@ -1,4 +1,7 @@
-"""Ask for a verification of the whole log now. The event is the request; the message is a nudge."""
+"""Request verification of the whole audit log.
+
+The audit event is the durable request. The queued task only speeds it up.
+"""
 
 from typing import Any, Final
 
@@ -16,13 +19,13 @@ VERIFY: Final = "audit.verify"
 
 
 class MayNotAsk(Exception):
-    """The account does not read the whole log; the message is a sentence."""
+    """The user cannot read the whole audit log."""
 
 
 def is_asked_for() -> bool:
-    """Whether somebody asked for a verification, and none has ended since."""
-    asked = Event.objects.filter(type=AuditEvent.VERIFICATION_REQUESTED).order_by("-pk")
-    newest = asked.values_list("recorded_at", flat=True).first()
+    """Return whether a verification was requested and none has finished since."""
+    requests = Event.objects.filter(type=AuditEvent.VERIFICATION_REQUESTED).order_by("-pk")
+    newest = requests.values_list("recorded_at", flat=True).first()
     return (
         newest is not None and not VerificationRun.objects.filter(finished_at__gte=newest).exists()
     )
@@ -30,15 +33,14 @@ def is_asked_for() -> bool:
 
 @transaction.atomic(durable=True)
 def ask_verification(*, by: Any) -> bool:
-    """Ask for it; return whether it was not asked for already.
+    """Request a verification. Return False if one is already pending.
 
     Raises:
-        MayNotAsk: the account does not read the whole log.
+        MayNotAsk: The user cannot read the whole audit log.
     """
     if not reach_of(by).whole:
         raise MayNotAsk(
-            "The whole log is verified for those who read it: that needs the portal permission "
-            "'view_whole_audit'."
+            "Verifying the audit log requires the global permission 'view_whole_audit'."
         )
     if is_asked_for():
         return False

@@ -1,4 +1,4 @@
-"""Verify and tell: the row, the event, the alarm."""
+"""Verify the audit log and record the result."""
 
 from typing import Final
 
@@ -17,11 +17,13 @@ LONGEST_SENTENCE: Final = 2000
 
 
 def verify_and_tell(*, with_files: bool = True) -> VerificationRun:
-    """Verify the whole log and compare it with the tables; leave a row, an event, and an alarm or none.
+    """Verify the whole log and reconcile it with the tables.
+
+    Saves a VerificationRun, records an audit event, and raises or resolves the alert.
 
     Raises:
-        RuntimeError: there is a transaction already.
-        DatabaseError: the database does not answer.
+        RuntimeError: Called inside a transaction.
+        DatabaseError: The database is unavailable.
     """
     result = verify_log(with_files=with_files)
     result.findings += _differences()
@@ -41,7 +43,7 @@ def verify_and_tell(*, with_files: bool = True) -> VerificationRun:
 
 
 def _differences() -> list[str]:
-    """Return what tables and log say otherwise; the limit of a web request is none of a whole log's."""
+    """Return the mismatches between the tables and the log, using a longer statement timeout."""
     with transaction.atomic(durable=True), connection.cursor() as cursor:
         cursor.execute("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY")
         cursor.execute(f"SET LOCAL statement_timeout = '{LONGEST}'")
@@ -60,13 +62,13 @@ def _tell(result: Verification) -> None:
         )
         lift_alarm(AlarmKind.VERIFICATION, f"All {result.size} entries were verified.")
         return
-    why = " ".join(result.findings)[:LONGEST_SENTENCE]
+    reason = " ".join(result.findings)[:LONGEST_SENTENCE]
     record(
         AuditEvent.VERIFICATION_FAILED,
         subject=TheLog(),
         by=the_watcher(),
         outcome="failure",
-        why=why,
+        why=reason,
         entries=result.size,
     )
-    raise_alarm(AlarmKind.VERIFICATION, f"The audit log does not verify: {why}")
+    raise_alarm(AlarmKind.VERIFICATION, f"Audit log verification failed: {reason}")

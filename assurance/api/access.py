@@ -1,4 +1,4 @@
-"""Who may do what in a project, and the reviews of it, for machines that read and people who review."""
+"""API for project access and access reviews."""
 
 from typing import Any
 
@@ -29,7 +29,7 @@ _MOST_DECISIONS = 10_000
 
 
 class AccessRightSerializer(serializers.Serializer[Any]):
-    """A right of one account."""
+    """An access grant of one account."""
 
     key = serializers.CharField()
     account = serializers.CharField(source="account.username")
@@ -41,7 +41,7 @@ class AccessRightSerializer(serializers.Serializer[Any]):
     verbs = serializers.ListField(
         child=serializers.CharField(),
         source="effective_verbs",
-        help_text="What its holder really has by it.",
+        help_text="The permissions that the account actually has through this grant.",
     )
     counts_for = serializers.ListField(child=serializers.CharField())
     given_at = serializers.DateTimeField(allow_null=True)
@@ -51,22 +51,27 @@ class AccessRightSerializer(serializers.Serializer[Any]):
 
 
 class AccessCombinationSerializer(serializers.Serializer[Any]):
-    """Rights in one hand that weaken the separation of duties."""
+    """A combination of grants that weakens separation of duties."""
 
     name = serializers.CharField()
     account = serializers.CharField(source="account.username")
-    environment = serializers.CharField(help_text="Empty: in all of them.")
+    environment = serializers.CharField(
+        help_text="Empty if the conflict applies to all environments."
+    )
     sentence = serializers.CharField()
     rights = serializers.ListField(child=serializers.CharField(), source="keys")
 
 
 class AccessSerializer(serializers.Serializer[Any]):
-    """Who may do what in a project now."""
+    """The current access to a project."""
 
     project = serializers.CharField(source="access.project.slug")
     standing = serializers.ChoiceField(
         ["first", "current", "open", "due", "overdue"],
-        help_text="`first`: nobody has reviewed it yet, and the first review is not due soon.",
+        help_text=(
+            "`first` means that the project has never been reviewed and its first review is not "
+            "due soon."
+        ),
     )
     due_at = serializers.DateTimeField()
     rights = AccessRightSerializer(many=True, source="access.rights")
@@ -74,7 +79,7 @@ class AccessSerializer(serializers.Serializer[Any]):
 
 
 class AccessReviewSerializer(serializers.Serializer[Any]):
-    """An access review in a list."""
+    """An access review summary."""
 
     id = serializers.IntegerField()
     project = serializers.CharField(source="project.slug")
@@ -87,43 +92,46 @@ class AccessReviewSerializer(serializers.Serializer[Any]):
 
 
 class AccessNoteSerializer(serializers.Serializer[Any]):
-    """A note on a decision: base64url(SHA-256(salt, `note`, 0x00, note)) is its commitment."""
+    """A note on a decision. Its commitment is base64url(SHA-256(salt, `note`, 0x00, note))."""
 
     right = serializers.CharField()
     note = serializers.CharField()
-    salt = serializers.CharField(help_text="Hexadecimal.")
+    salt = serializers.CharField(help_text="Hex-encoded.")
 
 
 class ReviewWithDocumentSerializer(AccessReviewSerializer):
-    """An access review with what was signed, or what would be signed now."""
+    """An access review with its signed document, or its current document if the review is open."""
 
-    digest = serializers.CharField(source="shown_digest", help_text="Of `document`; sign this one.")
+    digest = serializers.CharField(
+        source="shown_digest", help_text="The digest of `document`. Submit it to sign the review."
+    )
     document = serializers.DictField(source="shown_document")
     notes = AccessNoteSerializer(
-        many=True, help_text="The notes that `document` commits to, as far as they are not erased."
+        many=True, help_text="The notes that `document` commits to, except erased ones."
     )
     refused = serializers.ListField(
-        child=serializers.CharField(), help_text="Revocations that were refused just now."
+        child=serializers.CharField(),
+        help_text="Errors for revocations that failed in this request.",
     )
 
 
 class NewReviewSerializer(StrictSerializer):
-    """A review to open."""
+    """A new access review."""
 
-    owner = Text(max_length=150, help_text="User name of who signs it.")
+    owner = Text(max_length=150, help_text="Username of the user who signs the review.")
     due_at = Moment(required=False, allow_null=True)
 
 
 class AccessDecisionSerializer(StrictSerializer):
-    """What becomes of one right."""
+    """The decision for one grant."""
 
-    right = Text(max_length=120, help_text="Its key.")
+    right = Text(max_length=120, help_text="The grant's key.")
     verdict = Choice(AccessVerdict.values)
     note = Text(required=False, allow_blank=True, max_length=LONGEST_NOTE)
 
 
 class AccessDecisionsSerializer(StrictSerializer):
-    """What becomes of some rights."""
+    """Decisions for one or more grants."""
 
     decisions = serializers.ListField(
         child=AccessDecisionSerializer(), allow_empty=False, max_length=_MOST_DECISIONS
@@ -131,7 +139,7 @@ class AccessDecisionsSerializer(StrictSerializer):
 
 
 class AccessSignatureSerializer(StrictSerializer):
-    """The owner's signature under what they saw."""
+    """The owner's sign-off of the reviewed document."""
 
     digest = Text(max_length=71)
     comment = Text(required=False, allow_blank=True, max_length=4000)
@@ -140,19 +148,17 @@ class AccessSignatureSerializer(StrictSerializer):
 class AccessView(Endpoint):
     """``projects/{slug}/access/``."""
 
-    @call(
-        "access", "Read who may do what in a project", name="access_read", answer=AccessSerializer
-    )
+    @call("access", "Get project access", name="access_read", answer=AccessSerializer)
     def get(self, request: Request, slug: str) -> Response:
-        """Needs ``view_audit`` or ``manage_members`` there."""
+        """Requires ``view_audit`` or ``manage_members`` in the project."""
         project = _project(slug, self.caller)
-        [standing] = reviews_of([project])
-        found = {
+        [review_status] = reviews_of([project])
+        result = {
             "access": access_in(project),
-            "standing": str(standing.standing),
-            "due_at": standing.due_at,
+            "standing": str(review_status.standing),
+            "due_at": review_status.due_at,
         }
-        return Response(AccessSerializer(found).data)
+        return Response(AccessSerializer(result).data)
 
 
 class ReviewsView(Endpoint):
@@ -162,19 +168,19 @@ class ReviewsView(Endpoint):
 
     @call(
         "access",
-        "List the access reviews of a project",
+        "List a project's access reviews",
         name="access_reviews_list",
         answer=AccessReviewSerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
-        """Newest first. Needs ``view_audit`` or ``manage_members`` there."""
+        """Newest first. Requires ``view_audit`` or ``manage_members`` in the project."""
         project = _project(slug, self.caller)
         rows = AccessReview.objects.filter(project=project).select_related("project", "owner")
         return self.listed(rows.defer("document"), AccessReviewSerializer)
 
     @call(
         "access",
-        "Open an access review",
+        "Start an access review",
         name="access_reviews_open",
         body=NewReviewSerializer,
         answer=AccessReviewSerializer,
@@ -182,14 +188,14 @@ class ReviewsView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str) -> Response:
-        """Needs ``manage_members`` there, and so does its owner. One is open at a time."""
+        """The caller and the owner need ``manage_members``. A project can have one open review."""
         project = self.project(slug)
-        asked = self.body(NewReviewSerializer)
-        owner = User.objects.filter(username=asked["owner"]).first()
+        payload = self.body(NewReviewSerializer)
+        owner = User.objects.filter(username=payload["owner"]).first()
         if owner is None:
-            raise InvalidInput.of("owner", f"There is no account {asked['owner']!r:.80}.")
+            raise InvalidInput.of("owner", f"User {payload['owner']!r:.80} does not exist.")
         review = open_access_review(
-            project, owner=owner, due_at=asked.get("due_at"), by=self.caller
+            project, owner=owner, due_at=payload.get("due_at"), by=self.caller
         )
         return Response(AccessReviewSerializer(review).data, status=201)
 
@@ -199,12 +205,12 @@ class ReviewView(Endpoint):
 
     @call(
         "access",
-        "Read an access review",
+        "Get an access review",
         name="access_reviews_read",
         answer=ReviewWithDocumentSerializer,
     )
     def get(self, request: Request, pk: int) -> Response:
-        """With what was signed; an open one with what would be signed now."""
+        """Includes the signed document, or the current document if the review is open."""
         return _written(_review(pk, self.caller))
 
 
@@ -213,18 +219,21 @@ class DecideView(Endpoint):
 
     @call(
         "access",
-        "Keep or revoke rights",
+        "Keep or revoke access grants",
         name="access_reviews_decide",
         body=AccessDecisionsSerializer,
         answer=ReviewWithDocumentSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Needs ``manage_members``; nobody decides about their own. A revocation ends the right at once."""
+        """Requires ``manage_members``. You cannot review your own access. Revocation is immediate."""
         review = _review(pk, self.caller)
-        asked = self.body(AccessDecisionsSerializer)["decisions"]
-        wishes = {each["right"]: Wish(each["verdict"], each.get("note", "")) for each in asked}
-        refused = decide_access(review, wishes, by=self.caller)
+        payload = self.body(AccessDecisionsSerializer)["decisions"]
+        decisions = {
+            decision["right"]: Wish(decision["verdict"], decision.get("note", ""))
+            for decision in payload
+        }
+        refused = decide_access(review, decisions, by=self.caller)
         return _written(review, refused)
 
 
@@ -240,7 +249,10 @@ class SignView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Its owner only, once everything is decided and carried out; 409 if access changed meanwhile."""
+        """Only the owner can sign, after all grants are decided and all revocations applied.
+
+        Returns 409 if access has changed in the meantime.
+        """
         review = _review(pk, self.caller)
         signed = sign_access_review(review, **self.body(AccessSignatureSerializer), by=self.caller)
         return _written(signed)
@@ -251,29 +263,29 @@ class ReviewTableView(Endpoint):
 
     @extend_schema(
         tags=["access"],
-        summary="Take an access review away as CSV",
+        summary="Export an access review as CSV",
         operation_id="access_reviews_csv",
         responses={(200, "text/csv"): OpenApiTypes.STR},
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request, pk: int) -> HttpResponse:
-        """One row per right; of a signed one as it was signed."""
+        """One row per grant. A signed review is exported as it was signed."""
         review = _review(pk, self.caller)
         if review.state == AccessReviewState.SIGNED:
             data = signed_csv(review)
         else:
-            found = reviewed(review)
-            data = as_csv(found.access, found)
+            result = reviewed(review)
+            data = as_csv(result.access, result)
         headers = {"Content-Disposition": f'attachment; filename="access-review-{pk}.csv"'}
         return HttpResponse(data, content_type="text/csv; charset=utf-8", headers=headers)
 
 
 def _project(slug: str, caller: User) -> Project:
-    """Return the project; also to who reads the whole log, and has no role in it."""
-    found = Project.objects.filter(slug=slug).first()
-    if found is None or not _is_seen(found, caller):
-        raise NotFound(f"There is no project {slug} that you may see.")
-    return _looked_at(found, caller)
+    """Return the project. Users who can read the whole audit log need no role in it."""
+    project = Project.objects.filter(slug=slug).first()
+    if project is None or not _is_seen(project, caller):
+        raise NotFound(f"Project {slug} does not exist, or you do not have access to it.")
+    return _looked_at(project, caller)
 
 
 def _is_seen(project: Project, caller: User) -> bool:
@@ -284,29 +296,29 @@ def _is_seen(project: Project, caller: User) -> bool:
 def _looked_at(project: Project, caller: User) -> Project:
     if not may_look(caller, project):
         raise NotPermitted(
-            f"Who may do what in {project.slug} is for those who audit it or give its roles: a role that "
-            "reads the audit log or gives roles there would allow it."
+            f"To view access in {project.slug}, you need a role that can read its audit log or "
+            "manage its members."
         )
     return project
 
 
 def _review(pk: int, caller: User) -> AccessReview:
     rows = AccessReview.objects.select_related("project", "owner", "opened_by")
-    found = rows.filter(pk=pk).first() if pk < 2**63 else None
-    if found is None or not _is_seen(found.project, caller):
-        raise NotFound(f"There is no access review {pk} that you may see.")
-    _looked_at(found.project, caller)
-    return found
+    review = rows.filter(pk=pk).first() if pk < 2**63 else None
+    if review is None or not _is_seen(review.project, caller):
+        raise NotFound(f"Access review {pk} does not exist, or you do not have access to it.")
+    _looked_at(review.project, caller)
+    return review
 
 
 def _written(review: AccessReview, refused: Any = ()) -> Response:
     is_signed = review.state == AccessReviewState.SIGNED
-    found = None if is_signed else reviewed(review)
+    progress = None if is_signed else reviewed(review)
     names = ("id", "project", "owner", "state", "opened_at", "due_at", "signed_at", "comment")
     body = {
         **{name: getattr(review, name) for name in names},
-        "shown_digest": found.digest if found else review.digest,
-        "shown_document": found.document if found else review.document,
+        "shown_digest": progress.digest if progress else review.digest,
+        "shown_document": progress.document if progress else review.document,
         "notes": notes_of(review),
         "refused": list(refused),
     }

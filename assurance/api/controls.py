@@ -1,4 +1,4 @@
-"""Controls for machines: how they stand, and the records that are exceptions."""
+"""API for the status and exceptions of compliance controls."""
 
 from typing import Any
 
@@ -19,44 +19,46 @@ from catalog.log_readers import Reach
 
 
 class QuestionSerializer(serializers.Serializer[Any]):
-    """What the answer is about."""
+    """The scope of the evaluation."""
 
     project = serializers.CharField(
-        required=False, max_length=63, help_text="All that you may audit unless told."
+        required=False, max_length=63, help_text="Defaults to all projects that you can audit."
     )
     environment = serializers.CharField(
-        required=False, max_length=63, help_text="Its name, in the project."
+        required=False, max_length=63, help_text="An environment name in the project."
     )
-    since = serializers.DateTimeField(required=False, help_text="Included.")
-    until = serializers.DateTimeField(required=False, help_text="Not included.")
+    since = serializers.DateTimeField(required=False, help_text="Inclusive.")
+    until = serializers.DateTimeField(required=False, help_text="Exclusive.")
 
 
 class ExceptionSerializer(serializers.Serializer[Any]):
-    """A record for which the rule does not hold."""
+    """A record that fails the check."""
 
     about = serializers.CharField(help_text="The type of the record.")
     id = serializers.CharField()
     label = serializers.CharField()  # type: ignore[assignment]  # a field's name that the base class uses otherwise
-    at = serializers.CharField(help_text="Empty when it is of no time.")
+    at = serializers.CharField(help_text="Empty if the record has no timestamp.")
     why = serializers.CharField()
 
 
 class CheckResultSerializer(serializers.Serializer[Any]):
-    """What one check found."""
+    """The result of one check."""
 
     name = serializers.CharField(source="check.name")
     title = serializers.CharField(source="check.title")
-    counted = serializers.CharField(source="check.cases", help_text="What a case is.")
+    counted = serializers.CharField(
+        source="check.cases", help_text="The kind of record that is counted."
+    )
     standing = serializers.ChoiceField(["met", "exceptions", "nothing"])
     cases = serializers.IntegerField()
     exceptions = serializers.IntegerField()
     shown = ExceptionSerializer(many=True, help_text="The newest exceptions.")
     withheld = serializers.BooleanField(
-        help_text="Which exceptions these are is told to those who read the whole log."
+        help_text="True if the exceptions are hidden because you cannot read the whole audit log."
     )
     informational = serializers.BooleanField(
         source="check.informational",
-        help_text="The check only lists records and does not affect the control's standing.",
+        help_text="The check only lists records and does not affect the control's status.",
     )
     listed_count = serializers.IntegerField(
         help_text="How many records an informational check lists."
@@ -65,14 +67,15 @@ class CheckResultSerializer(serializers.Serializer[Any]):
 
 
 class ControlSerializer(serializers.Serializer[Any]):
-    """How one control stands. `met` means that the records agree, not that the control is effective."""
+    """A control's status. `met` means that no exceptions were found, not that it is effective."""
 
     name = serializers.CharField(source="control.name")
     id = serializers.CharField(source="control.id")
     title = serializers.CharField(source="control.title")
     asks = serializers.CharField(source="control.asks")
     left_to = serializers.CharField(
-        source="control.left_to", help_text="What Gatehouse does not show, and who must."
+        source="control.left_to",
+        help_text="The parts of the control that need evidence from outside Gatehouse.",
     )
     standing = serializers.ChoiceField([str(each) for each in Standing])
     cases = serializers.IntegerField()
@@ -81,7 +84,7 @@ class ControlSerializer(serializers.Serializer[Any]):
 
 
 class FrameworkSerializer(serializers.Serializer[Any]):
-    """A catalogue with its controls."""
+    """A compliance framework and its controls."""
 
     framework = serializers.CharField()
     title = serializers.CharField()
@@ -98,20 +101,21 @@ class ControlsView(GenericAPIView[Event]):
 
     @extend_schema(
         tags=["audit"],
-        summary="Read how the controls of every framework stand",
+        summary="List control statuses for all frameworks",
         operation_id="audit_controls_list",
         parameters=[QuestionSerializer],
         responses={200: FrameworkSerializer(many=True)},
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request) -> Response:
-        """Over what you may audit: ``view_audit`` in a project, or ``view_whole_audit``."""
+        """Covers the projects that you can audit. Requires ``view_audit`` or ``view_whole_audit``."""
         reach = some_reach(request.user)
-        listed = frameworks()
-        controls = [each for framework in listed for each in framework.controls]
-        found = iter(answers(controls, _question(request, reach), whole=reach.whole))
+        all_frameworks = frameworks()
+        controls = [control for framework in all_frameworks for control in framework.controls]
+        control_results = iter(answers(controls, _question(request, reach), whole=reach.whole))
         body = [
-            _framework(framework, [next(found) for _ in framework.controls]) for framework in listed
+            _framework(framework, [next(control_results) for _ in framework.controls])
+            for framework in all_frameworks
         ]
         return Response(FrameworkSerializer(body, many=True).data)
 
@@ -123,37 +127,37 @@ class ControlView(GenericAPIView[Event]):
 
     @extend_schema(
         tags=["audit"],
-        summary="Read how one control stands",
+        summary="Get a control's status",
         operation_id="audit_controls_read",
         parameters=[QuestionSerializer],
         responses={200: ControlSerializer},
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request, framework: str, name: str) -> Response:
-        """With up to 200 exceptions of each check; a pack with the scope `control` has all of them."""
+        """Includes up to 200 exceptions per check. An evidence pack for the control has all of them."""
         reach = some_reach(request.user)
         control = control_named(f"{framework}/{name}")
         if control is None:
-            raise NotFound(f"There is no control {framework:.40}/{name:.40}.")
-        asked = _question(request, reach)
-        [answer] = answers([control], asked, whole=reach.whole, shown=MOST_SHOWN)
-        return Response(ControlSerializer(answer).data)
+            raise NotFound(f"Control {framework:.40}/{name:.40} does not exist.")
+        params = _question(request, reach)
+        [result] = answers([control], params, whole=reach.whole, shown=MOST_SHOWN)
+        return Response(ControlSerializer(result).data)
 
 
 def _question(request: Request, reach: Reach) -> Question:
-    asked = QuestionSerializer(data=request.query_params)
-    asked.is_valid(raise_exception=True)
+    params = QuestionSerializer(data=request.query_params)
+    params.is_valid(raise_exception=True)
     try:
-        return question(reach, **asked.validated_data)
+        return question(reach, **params.validated_data)
     except QuestionRefused as error:
         raise ValidationError({error.field: [error.sentence]}) from error
 
 
-def _framework(framework: Framework, found: list[Answer]) -> dict[str, Any]:
+def _framework(framework: Framework, control_results: list[Answer]) -> dict[str, Any]:
     return {
         "framework": framework.key,
         "title": framework.title,
         "edition": framework.edition,
         "note": framework.note,
-        "controls": found,
+        "controls": control_results,
     }

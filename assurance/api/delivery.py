@@ -1,4 +1,4 @@
-"""How fast and how safe changes arrive."""
+"""API for DORA metrics."""
 
 from datetime import timedelta
 from typing import Any, Final
@@ -21,27 +21,33 @@ USUAL: Final = timedelta(days=30)
 
 
 class MeasuresSerializer(serializers.Serializer[Any]):
-    """The four measures; null where there was nothing to measure."""
+    """The four DORA metrics. A value is null if there is no data."""
 
-    deployments = serializers.IntegerField(help_text="Changes that arrived.")
+    deployments = serializers.IntegerField(
+        help_text="Number of successful deployments, excluding rollbacks."
+    )
     per_day = serializers.FloatField()
     lead_seconds = serializers.FloatField(
-        allow_null=True, help_text="The median from the build to the arrival."
+        allow_null=True, help_text="Lead time: the median time from build to deployment."
     )
     failure_rate = serializers.FloatField(
-        allow_null=True, help_text="Of all changes, those that failed or were rolled back."
+        allow_null=True,
+        help_text="Change failure rate: the share of changes that failed or were rolled back.",
     )
     restore_seconds = serializers.FloatField(
-        allow_null=True, help_text="The median from an arrival to its rollback."
+        allow_null=True, help_text="Time to restore: the median time from deployment to rollback."
     )
     waited = serializers.DictField(
         child=serializers.FloatField(),
-        help_text="Seconds that they waited together: for people, machines, the calendar, or blocked.",
+        help_text=(
+            "Total seconds spent waiting for approval (`people`), automation (`machines`), the "
+            "schedule (`calendar`) or while `blocked`."
+        ),
     )
 
 
 class DeliveredSerializer(serializers.Serializer[Any]):
-    """Everything, and software beside what holds models."""
+    """DORA metrics for all releases, for software-only releases, and for releases with models."""
 
     begins = serializers.DateTimeField()
     ends = serializers.DateTimeField()
@@ -51,14 +57,14 @@ class DeliveredSerializer(serializers.Serializer[Any]):
 
 
 class _AskedSerializer(StrictSerializer):
-    """Which time, whose, and where."""
+    """The period, project, team and tier filters."""
 
     project = Text(max_length=63, required=False)
     team = Text(max_length=63, required=False)
     tier = Choice(Tier.choices, required=False)
 
     def get_fields(self) -> dict[str, serializers.Field[Any, Any, Any, Any]]:
-        """Add those whose names are Python's own."""
+        """Add ``from`` and ``to``. ``from`` is a Python keyword, so it cannot be an attribute."""
         return {
             **super().get_fields(),
             "from": Moment(required=False),
@@ -71,39 +77,40 @@ class DeliveryView(Endpoint):
 
     @call(
         "delivery",
-        "Read how fast and how safe changes arrive",
+        "Get DORA metrics",
         name="delivery_read",
         answer=DeliveredSerializer,
         parameters=[
-            query("project", str, "Without one, all that you see."),
+            query("project", str, "Defaults to all projects that you can view."),
             query("team", str, "Only the projects in which this team has a role."),
-            query("from", OpenApiTypes.DATETIME, "30 days before its end."),
-            query("to", OpenApiTypes.DATETIME, "Now."),
+            query("from", OpenApiTypes.DATETIME, "Defaults to 30 days before `to`."),
+            query("to", OpenApiTypes.DATETIME, "Defaults to the current time."),
             query("tier", str, "Only environments of this tier, such as production."),
         ],
     )
     def get(self, request: Request) -> Response:
-        """DORA's four measures, and where the time went."""
-        asked = _AskedSerializer(data=request.query_params.dict())
-        asked.is_valid(raise_exception=True)
-        said = asked.validated_data
-        ends = said.get("to") or timezone.now()
-        begins = said.get("from") or ends - USUAL
-        if begins >= ends:
-            raise InvalidInput.of("from", "It begins before it ends.")
+        """Returns the four DORA metrics and a breakdown of waiting time."""
+        serializer = _AskedSerializer(data=request.query_params.dict())
+        serializer.is_valid(raise_exception=True)
+        params = serializer.validated_data
+        end = params.get("to") or timezone.now()
+        start = params.get("from") or end - USUAL
+        if start >= end:
+            raise InvalidInput.of("from", "The start of the period must be before its end.")
         projects = Project.objects.visible_to(self.caller)
-        if slug := said.get("project"):
+        if slug := params.get("project"):
             projects = projects.filter(pk=self.project(slug).pk)
-        if slug := said.get("team"):
+        if slug := params.get("team"):
             team = Team.objects.filter(slug=slug).first()
             if team is None:
-                raise Http404(f"There is no team {slug}.")
+                raise Http404(f"Team {slug} does not exist.")
             projects = projects.of_team(team.pk)
-        days = (ends - begins) / timedelta(days=1)
-        found, _ = measured(
-            list(projects.values_list("pk", flat=True)), begins, ends, tier=said.get("tier")
+        days = (end - start) / timedelta(days=1)
+        metrics_by_kind, _ = measured(
+            list(projects.values_list("pk", flat=True)), start, end, tier=params.get("tier")
         )
-        shown = {
-            name: {**vars(each), "per_day": each.deployments / days} for name, each in found.items()
+        rows = {
+            name: {**vars(metrics), "per_day": metrics.deployments / days}
+            for name, metrics in metrics_by_kind.items()
         }
-        return Response(DeliveredSerializer({"begins": begins, "ends": ends, **shown}).data)
+        return Response(DeliveredSerializer({"begins": start, "ends": end, **rows}).data)

@@ -1,4 +1,4 @@
-"""The audit log for machines: what happened, in order, each with its sentence."""
+"""API for reading audit events."""
 
 import re
 from collections.abc import Mapping
@@ -28,18 +28,19 @@ _PSEUDONYM: Final = re.compile(r"[a-z]+_[0-9a-f]+")
 
 
 class ActorSerializer(serializers.Serializer[Any]):
-    """Who acted: the pseudonym that the log holds, and the name while it is disclosed."""
+    """The actor's pseudonym, and their name unless it was erased."""
 
     id = serializers.CharField()
     name = serializers.CharField()
 
 
 class EventSerializer(serializers.Serializer[Any]):
-    """One thing that happened."""
+    """An audit event."""
 
     id = serializers.IntegerField()
     index = serializers.IntegerField(
-        allow_null=True, help_text="Its place in the log, counted from 0; null until it has one."
+        allow_null=True,
+        help_text="The zero-based position in the log. Null until the event is sequenced.",
     )
     uid = serializers.UUIDField()
     type = serializers.CharField()
@@ -50,7 +51,7 @@ class EventSerializer(serializers.Serializer[Any]):
     project = serializers.CharField(allow_null=True)
     token = serializers.IntegerField(
         allow_null=True,
-        help_text="The number of the API token by which the call came; null for pages and workers.",
+        help_text="The ID of the API token used. Null for the web UI and workers.",
     )
     stream = serializers.CharField()
     stream_seq = serializers.IntegerField()
@@ -60,17 +61,17 @@ class EventSerializer(serializers.Serializer[Any]):
 
 
 class EntrySerializer(EventSerializer):
-    """An event with the very bytes that were hashed."""
+    """An audit event with the exact bytes that were hashed."""
 
     entry = serializers.CharField()
 
 
 class EventPageSerializer(serializers.Serializer[Any]):
-    """A page; ``next`` is null at the end of what there is now."""
+    """A page of events. ``next`` is null on the last page."""
 
     next = serializers.URLField(allow_null=True)
     previous = serializers.URLField(
-        allow_null=True, help_text="Always null: the log is read forwards."
+        allow_null=True, help_text="Always null, because the log is only paginated forward."
     )
     results = EventSerializer(many=True)
 
@@ -80,8 +81,6 @@ class _WholeNumberFilter(filters.NumberFilter):
 
 
 class EventFilter(filters.FilterSet):
-    """Which events."""
-
     project = filters.CharFilter("project")
     stream = filters.CharFilter("stream")
     type = filters.CharFilter("type")
@@ -97,59 +96,57 @@ class EventsView(GenericAPIView[Event]):
 
     @extend_schema(
         tags=["audit"],
-        summary="Read what happened",
+        summary="List audit events",
         operation_id="audit_events_list",
         parameters=[
-            OpenApiParameter("project", str, description="Its slug."),
+            OpenApiParameter("project", str, description="The project slug."),
             OpenApiParameter("stream", str, description="Such as `change-request/12`."),
             OpenApiParameter("type", str, description="Such as `releases.approved`."),
-            OpenApiParameter("actor", str, description="The pseudonym of who acted."),
-            OpenApiParameter("token", int, description="The number of an API token."),
-            OpenApiParameter(
-                "after", int, description="The `index` of the last event that you have."
-            ),
+            OpenApiParameter("actor", str, description="The actor's pseudonym."),
+            OpenApiParameter("token", int, description="The ID of an API token."),
+            OpenApiParameter("after", int, description="Return events after this `index`."),
             OpenApiParameter(
                 "page_size",
                 int,
-                description=f"How many, at most {LARGEST_PAGE}; {PAGE} unless told.",
+                description=f"Events per page. The default is {PAGE} and the maximum is {LARGEST_PAGE}.",
             ),
         ],
         responses={200: EventPageSerializer},
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request) -> Response:
-        """In the order of the log; needs ``view_audit`` in a project, or ``view_whole_audit`` in the portal.
+        """Returns events in log order. Requires ``view_audit`` in a project or ``view_whole_audit``.
 
-        What was recorded in the last moments and has no place yet comes last, with the index null.
+        Recent events that are not sequenced yet come last and have a null index.
         """
-        asked = request.query_params
-        size = min(_number(asked.get("page_size"), "page_size", PAGE) or PAGE, LARGEST_PAGE)
-        after = _number(asked.get("after"), "after", -1)
-        found = EventFilter(asked, queryset=readable_by(request.user, asked.get("project")))
-        if not found.is_valid():
-            raise ValidationError(found.errors)
-        listed, more = _page(found.qs, after, size)
+        params = request.query_params
+        size = min(_number(params.get("page_size"), "page_size", PAGE) or PAGE, LARGEST_PAGE)
+        after = _number(params.get("after"), "after", -1)
+        result = EventFilter(params, queryset=readable_by(request.user, params.get("project")))
+        if not result.is_valid():
+            raise ValidationError(result.errors)
+        events, has_more = _page(result.qs, after, size)
         body = {
-            "next": _after(request, listed[-1]) if more else None,
+            "next": _after(request, events[-1]) if has_more else None,
             "previous": None,
-            "results": [document(event) for event in with_sentences(listed)],
+            "results": [document(event) for event in with_sentences(events)],
         }
-        project = asked.get("project")
-        record_reading(Way.API, by=request.user, wanted=_wanted(asked), project=project)
+        project = params.get("project")
+        record_reading(Way.API, by=request.user, wanted=_wanted(params), project=project)
         return Response(body)
 
 
 def _page(events: EventQuerySet, after: int, size: int) -> tuple[list[Any], bool]:
-    """Return the events with the next indexes, and whether there are more; then those without one."""
+    """Return the next sequenced events followed by pending ones, and whether more exist."""
     events = events.defer("entry").annotate(index=F("leaf__idx"))
-    # A sequencer may be at work between two queries: what has no place is asked for first, so that what
-    # gets one meanwhile is seen twice rather than not at all.
-    waiting = list(events.filter(pk__in=Pending.objects.values("pk")).order_by("pk")[:size])
-    placed = list(events.filter(leaf__idx__gt=after).order_by("leaf__idx")[: size + 1])
-    seen = {event.pk for event in placed}
-    rest = [event for event in waiting if event.pk not in seen]
-    more = len(placed) > size
-    return (placed[:size] if more else (placed + rest)[:size]), more
+    # Query pending events first. An event sequenced between the two queries then appears in both
+    # results instead of in neither.
+    pending = list(events.filter(pk__in=Pending.objects.values("pk")).order_by("pk")[:size])
+    sequenced = list(events.filter(leaf__idx__gt=after).order_by("leaf__idx")[: size + 1])
+    sequenced_ids = {event.pk for event in sequenced}
+    rest = [event for event in pending if event.pk not in sequenced_ids]
+    has_more = len(sequenced) > size
+    return (sequenced[:size] if has_more else (sequenced + rest)[:size]), has_more
 
 
 class EventView(GenericAPIView[Event]):
@@ -159,25 +156,25 @@ class EventView(GenericAPIView[Event]):
 
     @extend_schema(
         tags=["audit"],
-        summary="Read one event with its entry",
+        summary="Get an audit event with its log entry",
         operation_id="audit_events_read",
         responses={200: EntrySerializer},
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request, pk: int) -> Response:
-        """``entry`` is the text whose bytes were hashed; what it says is what counts."""
-        found = readable_by(request.user).filter(pk=pk).annotate(index=F("leaf__idx")).first()
-        if found is None:
-            raise NotFound(f"There is no event {pk} that you may read.")
-        with_sentences([found])
-        body = document(found) | {"entry": bytes(found.entry).decode()}
-        wanted = {"event": found.uid}
-        record_reading(Way.API, by=request.user, wanted=wanted, project=found.project)
+        """``entry`` is the exact text that was hashed, and is authoritative."""
+        result = readable_by(request.user).filter(pk=pk).annotate(index=F("leaf__idx")).first()
+        if result is None:
+            raise NotFound(f"Event {pk} does not exist, or you do not have access to it.")
+        with_sentences([result])
+        body = document(result) | {"entry": bytes(result.entry).decode()}
+        criteria = {"event": result.uid}
+        record_reading(Way.API, by=request.user, wanted=criteria, project=result.project)
         return Response(body)
 
 
 def document(event: Any) -> dict[str, Any]:
-    """Return the event as the API shows it; it has its sentence, and is annotated with its index."""
+    """Serialize an event that is annotated with its description and index."""
     return {
         "id": event.pk,
         "index": event.index,
@@ -197,24 +194,24 @@ def document(event: Any) -> dict[str, Any]:
     }
 
 
-def _wanted(asked: Mapping[str, str]) -> dict[str, str]:
-    """Return what was asked for as the pages' filter says it, without what is no name of ours."""
-    wanted = {name: asked[name] for name in ("project", "stream") if asked.get(name)}
-    if asked.get("type") in sentence_templates():
-        wanted["type"] = asked["type"]
-    if _PSEUDONYM.fullmatch(asked.get("actor", "")):
-        wanted["person"] = asked["actor"]
-    if _NUMBER.fullmatch(asked.get("token", "")):
-        wanted["token"] = asked["token"]
-    return wanted
+def _wanted(params: Mapping[str, str]) -> dict[str, str]:
+    """Convert query parameters to the web filter's fields, dropping unrecognized values."""
+    criteria = {name: params[name] for name in ("project", "stream") if params.get(name)}
+    if params.get("type") in sentence_templates():
+        criteria["type"] = params["type"]
+    if _PSEUDONYM.fullmatch(params.get("actor", "")):
+        criteria["person"] = params["actor"]
+    if _NUMBER.fullmatch(params.get("token", "")):
+        criteria["token"] = params["token"]
+    return criteria
 
 
-def _number(asked: str | None, name: str, default: int) -> int:
-    if asked is None:
+def _number(value: str | None, name: str, default: int) -> int:
+    if value is None:
         return default
-    if not _NUMBER.fullmatch(asked):
-        raise ValidationError({name: ["Give a whole number."]})
-    return int(asked)
+    if not _NUMBER.fullmatch(value):
+        raise ValidationError({name: ["Enter a whole number."]})
+    return int(value)
 
 
 def _after(request: Request, event: Any) -> str:

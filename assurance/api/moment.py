@@ -1,4 +1,4 @@
-"""An environment as it was at a moment."""
+"""API for the point-in-time view of an environment."""
 
 from datetime import UTC, datetime
 
@@ -21,15 +21,17 @@ class MomentView(Endpoint):
 
     @call(
         "environments",
-        "Read what an environment was at a moment",
+        "Get an environment at a point in time",
         name="environments_at",
         answer=MomentSerializer,
-        parameters=[query("time", datetime, "When, such as `2026-03-03T14:05:00Z`; required.")],
+        parameters=[
+            query("time", datetime, "Required. A timestamp such as `2026-03-03T14:05:00Z`.")
+        ],
     )
     def get(self, request: Request, slug: str, name: str) -> Response:
-        """What ran, who had signed it, under which policy, on which evidence, and who might do what.
+        """Returns the deployed artifacts, approvals, policy, evidence and permissions at that time.
 
-        Computed from the log, each fact with the entry that proves it. Needs ``view_audit`` in the project.
+        Each fact includes the audit event that proves it. Requires ``view_audit`` in the project.
         """
         environment = self.environment(slug, name)
         at = _time(request.query_params.get("time", ""))
@@ -38,14 +40,14 @@ class MomentView(Endpoint):
         return Response(body)
 
 
-def _time(asked: str) -> datetime:
+def _time(value: str) -> datetime:
     try:
-        at = parse_datetime(asked)
+        at = parse_datetime(value)
     except ValueError:
         at = None
     if at is None:
-        raise InvalidInput.of("time", "Give a time, such as 2026-03-03T14:05:00Z.")
+        raise InvalidInput.of("time", "Enter a timestamp such as 2026-03-03T14:05:00Z.")
     try:
         return at.astimezone(UTC) if at.tzinfo else at.replace(tzinfo=UTC)
     except OverflowError:
-        raise InvalidInput.of("time", "That is no time the log could know.") from None
+        raise InvalidInput.of("time", "The timestamp is out of range.") from None

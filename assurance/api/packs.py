@@ -1,4 +1,4 @@
-"""Evidence packs for machines: ask, wait, fetch."""
+"""API to request, poll and download evidence packs."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -31,7 +31,7 @@ _LARGEST: Final = 2**63 - 1
 
 
 class NotReady(APIException):
-    """There is no file yet."""
+    """The pack has no file to download."""
 
     status_code = 409
     default_code = "wrong_moment"
@@ -43,50 +43,53 @@ class _Number(serializers.IntegerField):
 
 
 class NewPackSerializer(Strict):
-    """What the pack is to hold; nothing is everything that you may read."""
+    """The scope of a new pack. An empty body selects everything that you can read."""
 
     project = serializers.CharField(
-        required=False, allow_null=True, max_length=63, help_text="Its slug."
+        required=False, allow_null=True, max_length=63, help_text="The project slug."
     )
     environment = serializers.CharField(
-        required=False, allow_null=True, max_length=63, help_text="Its name, in the project."
+        required=False,
+        allow_null=True,
+        max_length=63,
+        help_text="An environment name in the project.",
     )
     change_requests = serializers.ListField(
         child=_Number(), required=False, allow_null=True, min_length=1, max_length=MOST_NAMED
     )
-    since = serializers.DateTimeField(required=False, allow_null=True, help_text="Included.")
-    until = serializers.DateTimeField(required=False, allow_null=True, help_text="Not included.")
+    since = serializers.DateTimeField(required=False, allow_null=True, help_text="Inclusive.")
+    until = serializers.DateTimeField(required=False, allow_null=True, help_text="Exclusive.")
     control = serializers.CharField(
         required=False,
         allow_null=True,
         max_length=90,
-        help_text="A control whose checks go into the pack, such as `soc2/CC8.1`.",
+        help_text="A control whose check results to include, such as `soc2/CC8.1`.",
     )
     mode = serializers.ChoiceField(
         [str(mode) for mode in Mode],
         required=False,
-        help_text="`full`: with every entry of the log.",
+        help_text="`full` includes every entry of the audit log.",
     )
     samples = serializers.IntegerField(
         required=False,
         min_value=0,
         max_value=MOST_SAMPLES,
-        help_text=f"{USUAL_SAMPLES} unless told.",
+        help_text=f"Defaults to {USUAL_SAMPLES}.",
     )
     sampled = serializers.ListField(
         child=_Number(), required=False, allow_null=True, min_length=1, max_length=MOST_SAMPLES,
-        help_text="Change requests to be shown instead of drawn ones.",
+        help_text="Change requests to use instead of a random sample.",
     )  # fmt: skip
     purpose = serializers.CharField(
         required=False,
         allow_blank=True,
         max_length=LONGEST_PURPOSE,
-        help_text="Stands in the pack.",
+        help_text="Included in the pack.",
     )
 
 
 class PackStepSerializer(serializers.Serializer[Any]):
-    """How far one step of the building is."""
+    """The progress of one build step."""
 
     title = serializers.CharField()
     done = serializers.IntegerField()
@@ -94,7 +97,7 @@ class PackStepSerializer(serializers.Serializer[Any]):
 
 
 class PackSerializer(serializers.Serializer[Any]):
-    """A pack; its file is at ``audit/packs/{id}/file/`` once it is ready."""
+    """An evidence pack. When it is ready, download it from ``audit/packs/{id}/file/``."""
 
     id = serializers.IntegerField()
     state = serializers.ChoiceField(["waiting", "building", "ready", "failed"])
@@ -102,9 +105,11 @@ class PackSerializer(serializers.Serializer[Any]):
     requested_by = serializers.CharField(source="requested_by.username")
     requested_at = serializers.DateTimeField(source="created_at")
     steps = PackStepSerializer(many=True)
-    reason = serializers.CharField(help_text="Why it waits, or why it failed.")
+    reason = serializers.CharField(help_text="Why the pack is waiting or has failed.")
     finished_at = serializers.DateTimeField(allow_null=True)
-    sha256 = serializers.CharField(help_text="Of the file; empty until it is ready.")
+    sha256 = serializers.CharField(
+        help_text="The SHA-256 of the file. Empty until the pack is ready."
+    )
     manifest_sha256 = serializers.CharField()
     size = serializers.IntegerField(allow_null=True)
     entries = serializers.IntegerField(allow_null=True)
@@ -125,25 +130,25 @@ class PacksView(GenericAPIView[Pack]):
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request) -> Response:
-        """Newest first; those whose whole content you may read."""
+        """Newest first. Lists only packs whose entire content you can read."""
         visible = Pack.objects.within(reach_of(request.user)).select_related("requested_by")
         rows = self.paginate_queryset(visible) or []
         return self.get_paginated_response(PackSerializer(rows, many=True).data)
 
     @extend_schema(
         tags=["audit"],
-        summary="Ask for an evidence pack",
+        summary="Create an evidence pack",
         operation_id="audit_packs_request",
         request=NewPackSerializer,
         responses={201: PackSerializer},
         extensions={"x-scope": "read"},
     )
     def post(self, request: Request) -> Response:
-        """A worker builds it. Needs ``view_audit`` in the project, or ``view_whole_audit``."""
-        asked = NewPackSerializer(data=request.data)
-        asked.is_valid(raise_exception=True)
+        """The pack is built in the background. Requires ``view_audit`` or ``view_whole_audit``."""
+        payload = NewPackSerializer(data=request.data)
+        payload.is_valid(raise_exception=True)
         try:
-            pack = request_pack(_scope(asked.validated_data), by=request.user)
+            pack = request_pack(_scope(payload.validated_data), by=request.user)
         except PackNotAllowed as error:
             raise PermissionDenied(error.sentence) from error
         except PackRefused as error:
@@ -158,13 +163,13 @@ class PackView(GenericAPIView[Pack]):
 
     @extend_schema(
         tags=["audit"],
-        summary="See how far a pack is",
+        summary="Get an evidence pack's status",
         operation_id="audit_packs_read",
         responses={200: PackSerializer},
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request, pk: int) -> Response:
-        """Its state, its steps, and the hashes of its file."""
+        """Includes the state, build steps and file hashes."""
         return Response(PackSerializer(_visible(request, pk)).data)
 
 
@@ -175,55 +180,55 @@ class PackFileView(GenericAPIView[Pack]):
 
     @extend_schema(
         tags=["audit"],
-        summary="Download a pack",
+        summary="Download an evidence pack",
         operation_id="audit_packs_download",
         responses={
             (200, "application/zip"): OpenApiTypes.BINARY,
-            409: OpenApiResponse(description="It is not ready."),
+            409: OpenApiResponse(description="The pack is not ready."),
         },
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request, pk: int) -> FileResponse:
-        """The ZIP. Taking it away is an event."""
-        found = _visible(request, pk)
+        """Returns a ZIP file. The download is recorded in the audit log."""
+        pack = _visible(request, pk)
         try:
-            opened = download(found, by=request.user)
+            stream = download(pack, by=request.user)
         except PackNotReady as error:
             raise NotReady(error.sentence) from error
         return FileResponse(
-            opened, as_attachment=True, filename=found.file_name, content_type="application/zip"
+            stream, as_attachment=True, filename=pack.file_name, content_type="application/zip"
         )
 
 
 def _visible(request: Request, pk: int) -> Pack:
     reach = reach_of(request.user)
-    found = None
+    pack = None
     if pk <= _LARGEST:
-        within = Pack.objects.within(reach).select_related("requested_by")
-        found = within.filter(pk=pk).first()
-    if found is None:
-        raise NotFound(f"There is no pack {pk} that you may see.")
+        packs = Pack.objects.within(reach).select_related("requested_by")
+        pack = packs.filter(pk=pk).first()
+    if pack is None:
+        raise NotFound(f"Evidence pack {pk} does not exist, or you do not have access to it.")
     try:
-        ensure_may_have(found.wanted, reach)
+        ensure_may_have(pack.wanted, reach)
     except PackNotAllowed as error:
         raise PermissionDenied(error.sentence) from error
-    return found
+    return pack
 
 
-def _scope(asked: Mapping[str, Any]) -> Scope:
+def _scope(payload: Mapping[str, Any]) -> Scope:
     def numbers(name: str) -> tuple[int, ...] | None:
-        listed = asked.get(name)
-        return None if listed is None else tuple(listed)
+        values = payload.get(name)
+        return None if values is None else tuple(values)
 
     return Scope(
-        project=asked.get("project"),
-        environment=asked.get("environment"),
+        project=payload.get("project"),
+        environment=payload.get("environment"),
         change_requests=numbers("change_requests"),
-        since=asked.get("since"),
-        until=asked.get("until"),
-        control=asked.get("control"),
-        mode=Mode(asked.get("mode") or Mode.PART),
-        samples=asked.get("samples", USUAL_SAMPLES),
+        since=payload.get("since"),
+        until=payload.get("until"),
+        control=payload.get("control"),
+        mode=Mode(payload.get("mode") or Mode.PART),
+        samples=payload.get("samples", USUAL_SAMPLES),
         sampled=numbers("sampled"),
-        purpose=asked.get("purpose", ""),
+        purpose=payload.get("purpose", ""),
     )

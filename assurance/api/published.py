@@ -1,7 +1,7 @@
-"""The published log over REST: checkpoint and tiles in the paths of tlog-tiles, and proofs.
+"""API for the transparency log: checkpoint and tiles (tlog-tiles layout), and proofs.
 
-Whoever has a token may read the checkpoint and the hashes, which say nothing about anybody. The entries are
-for those who may read the whole log.
+Any token can read the checkpoint and hashes, which contain no personal data. Reading entries
+requires access to the whole audit log.
 """
 
 import re
@@ -34,33 +34,30 @@ _NUMBER: Final = re.compile(r"0|[1-9][0-9]{0,17}")
 
 
 class NotYet(exceptions.APIException):
-    """It will be there in a moment."""
+    """The event is not covered by a signed checkpoint yet."""
 
     status_code = HTTPStatus.CONFLICT
     wait = 1
 
 
 class NotHere(exceptions.APIException):
-    """The files cannot be read by this process."""
+    """This process cannot read the published log files."""
 
     status_code = HTTPStatus.SERVICE_UNAVAILABLE
-    default_detail = (
-        "The published log cannot be read here. Whether the signer runs, /readyz and its log say."
-    )
+    default_detail = "The published log is unavailable. Check /readyz and the signer's log output."
 
 
 class WhateverIsAccepted(DefaultContentNegotiation):
-    """There is one form; problems are JSON."""
+    """Ignores the Accept header. Each endpoint has one format, and errors are JSON."""
 
     def select_renderer(
         self, request: Request, renderers: Any, format_suffix: str | None = None
     ) -> tuple[Any, str]:
-        """Choose the only one."""
         return renderers[0], renderers[0].media_type
 
 
 class PublishedView(GenericAPIView[Event]):
-    """Base of these views."""
+    """Base class for the transparency log endpoints."""
 
     queryset = Event.objects.none()
     pagination_class = None
@@ -72,19 +69,19 @@ class CheckpointView(PublishedView):
 
     @extend_schema(
         tags=["audit"],
-        summary="Read the newest signed checkpoint",
+        summary="Get the latest signed checkpoint",
         operation_id="audit_log_checkpoint",
         responses={(200, "text/plain"): OpenApiTypes.STR},
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request) -> HttpResponse:
         """A C2SP checkpoint with the log's signature and the cosignatures of its witnesses."""
-        newest = Checkpoint.objects.filter(origin__in=Tree.objects.values("origin"))
-        found = newest.order_by("-size").first()
-        if found is None:
-            raise exceptions.NotFound("Nothing has been signed yet.")
+        checkpoints = Checkpoint.objects.filter(origin__in=Tree.objects.values("origin"))
+        checkpoint = checkpoints.order_by("-size").first()
+        if checkpoint is None:
+            raise exceptions.NotFound("No checkpoint has been signed yet.")
         headers = {"Cache-Control": "no-cache"}
-        return HttpResponse(bytes(note_of(found)), content_type=TEXT, headers=headers)
+        return HttpResponse(bytes(note_of(checkpoint)), content_type=TEXT, headers=headers)
 
 
 class TileView(PublishedView):
@@ -92,15 +89,17 @@ class TileView(PublishedView):
 
     @extend_schema(
         tags=["audit"],
-        summary="Read a tile of the log",
+        summary="Get a log tile",
         operation_id="audit_log_tile",
         parameters=[
             OpenApiParameter(
                 "tile",
                 str,
                 OpenApiParameter.PATH,
-                description="`<level>/<index>[.p/<width>]` or `entries/<index>[.p/<width>]`, as "
-                "c2sp.org/tlog-tiles has it.",
+                description=(
+                    "`<level>/<index>[.p/<width>]` or `entries/<index>[.p/<width>]`, as "
+                    "specified by c2sp.org/tlog-tiles."
+                ),
             )
         ],
         responses={
@@ -110,22 +109,22 @@ class TileView(PublishedView):
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request, tile: str) -> HttpResponse:
-        """Hashes are for everybody; entries need the portal permission ``view_whole_audit``."""
+        """Any token can read hash tiles. Entry tiles require ``view_whole_audit``."""
         try:
-            wanted = Tile.of_path(f"tile/{tile}")
+            requested = Tile.of_path(f"tile/{tile}")
         except Malformed as error:
-            raise exceptions.NotFound(f"{tile!r:.80} is no tile of a log.") from error
-        if wanted.level is None and not reach_of(request.user).whole:
+            raise exceptions.NotFound(f"{tile!r:.80} is not a valid tile path.") from error
+        if requested.level is None and not reach_of(request.user).whole:
             raise exceptions.PermissionDenied(
-                "The entries of the whole log are read by those with the portal permission view_whole_audit."
+                "Reading log entries requires the global permission view_whole_audit."
             )
         try:
-            data = log_files().exact(wanted)
+            data = log_files().exact(requested)
         except (FileNotFoundError, NotADirectoryError) as error:
-            raise exceptions.NotFound(f"The log has no {wanted.path} now.") from error
+            raise exceptions.NotFound(f"Tile {requested.path} does not exist.") from error
         except OSError as error:
             raise NotHere from error
-        if wanted.level is None:
+        if requested.level is None:
             record_reading(Way.ENTRY_FILES, by=request.user)
         headers = {"Cache-Control": _FOR_EVER}
         return HttpResponse(data, content_type="application/octet-stream", headers=headers)
@@ -136,7 +135,7 @@ class ProofView(PublishedView):
 
     @extend_schema(
         tags=["audit"],
-        summary="Prove that an event is in the log",
+        summary="Get an event's inclusion proof",
         operation_id="audit_events_proof",
         responses={
             (200, "text/plain"): OpenApiTypes.STR,
@@ -146,10 +145,15 @@ class ProofView(PublishedView):
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request, uid: UUID) -> HttpResponse:
-        """A C2SP ``.tlog-proof``; 409 for about a second after the event. Verifies without us, offline."""
+        """Returns a C2SP ``.tlog-proof`` that can be verified offline.
+
+        Responds with 409 for about a second after the event is recorded.
+        """
         event = readable_by(request.user).filter(uid=uid).first()
         if event is None:
-            raise exceptions.NotFound(f"There is no event {uid} that you may read.")
+            raise exceptions.NotFound(
+                f"Event {uid} does not exist, or you do not have access to it."
+            )
         try:
             proof = proof_of(event)
         except NotSealed as error:
@@ -161,16 +165,16 @@ class ProofView(PublishedView):
 
 
 class TreeSerializer(serializers.Serializer[Any]):
-    """A size of the log, and what was signed over it."""
+    """A log size and its signed checkpoint."""
 
     size = serializers.IntegerField()
     checkpoint = serializers.CharField(
-        allow_null=True, help_text="Null if none was signed at this size."
+        allow_null=True, help_text="Null if no checkpoint was signed at this size."
     )
 
 
 class ConsistencySerializer(serializers.Serializer[Any]):
-    """A proof that the later tree holds the earlier one unchanged."""
+    """A proof that the later tree contains the earlier tree unchanged."""
 
     origin = serializers.CharField()
     earlier = TreeSerializer()
@@ -185,38 +189,41 @@ class ConsistencyView(PublishedView):
 
     @extend_schema(
         tags=["audit"],
-        summary="Prove that the log only grew between two checkpoints",
+        summary="Get a consistency proof between two checkpoints",
         operation_id="audit_log_consistency",
         parameters=[
             OpenApiParameter(
                 "from", int, required=True, description="The earlier size, at least 1."
             ),
             OpenApiParameter(
-                "to", int, description="The later size; the newest signed one unless told."
+                "to", int, description="The later size. Defaults to the latest signed size."
             ),
         ],
         responses={200: ConsistencySerializer, (503, PROBLEM): OpenApiTypes.OBJECT},
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request) -> Response:
-        """Between any two sizes up to the newest signed one."""
-        newest = Checkpoint.objects.filter(origin__in=Tree.objects.values("origin"))
-        signed = newest.order_by("-size").first()
+        """Accepts any two sizes up to the latest signed size."""
+        checkpoints = Checkpoint.objects.filter(origin__in=Tree.objects.values("origin"))
+        signed = checkpoints.order_by("-size").first()
         if signed is None:
-            raise exceptions.NotFound("Nothing has been signed yet.")
+            raise exceptions.NotFound("No checkpoint has been signed yet.")
         later = _size(request, "to", signed.size, least=1, most=signed.size)
         earlier = _size(request, "from", None, least=1, most=later)
         try:
             path = log_files().consistency_path(earlier, later)
         except OSError as error:
             raise NotHere from error
-        notes = {each.size: each for each in newest.filter(size__in=[earlier, later])}
+        notes = {
+            checkpoint.size: checkpoint
+            for checkpoint in checkpoints.filter(size__in=[earlier, later])
+        }
         return Response(
             {
                 "origin": signed.origin,
                 "earlier": _tree(earlier, notes.get(earlier)),
                 "later": _tree(later, notes.get(later)),
-                "hashes": [to_base64(each) for each in path],
+                "hashes": [to_base64(node) for node in path],
             }
         )
 
@@ -226,9 +233,9 @@ def _tree(size: int, checkpoint: Checkpoint | None) -> dict[str, Any]:
 
 
 def _size(request: Request, name: str, default: int | None, *, least: int, most: int) -> int:
-    asked = request.query_params.get(name)
-    if asked is None and default is not None:
+    value = request.query_params.get(name)
+    if value is None and default is not None:
         return default
-    if asked is None or not _NUMBER.fullmatch(asked) or not least <= int(asked) <= most:
-        raise exceptions.ValidationError({name: [f"Give a whole number from {least} to {most}."]})
-    return int(asked)
+    if value is None or not _NUMBER.fullmatch(value) or not least <= int(value) <= most:
+        raise exceptions.ValidationError({name: [f"Enter a whole number from {least} to {most}."]})
+    return int(value)

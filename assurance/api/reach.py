@@ -1,4 +1,4 @@
-"""Which part of the log a call may read."""
+"""Restrict API requests to the part of the audit log that the caller can read."""
 
 from collections.abc import Collection
 from typing import Any
@@ -16,26 +16,26 @@ from catalog.permissions import Permission, PortalPermission, administers, requi
 
 
 def some_reach(user: Any) -> Reach:
-    """Return what the account may read of the log.
+    """Return the user's audit log scope.
 
     Raises:
-        PermissionDenied: it is nothing.
+        PermissionDenied: The user cannot read any part of the log.
     """
     reach = reach_of(user)
     if not reach.whole and not reach.projects:
         raise PermissionDenied(
-            "You may read no part of the audit log. A role that reads it in a project would "
-            "allow it; the project's administrators give roles."
+            "You do not have permission to read the audit log. Ask a project administrator for a "
+            "role that includes it."
         )
     return reach
 
 
 def readable_by(user: Any, project: str | None = None) -> EventQuerySet:
-    """Return the events that the account may read, of one project if it asks for one.
+    """Return the events that the user can read, optionally limited to one project.
 
     Raises:
-        NotFound: it may not see that project.
-        NotPermitted: it may read no part of the log, or not that project's.
+        NotFound: The project is not visible to the user.
+        NotPermitted: The user cannot read the log, or this project's part of it.
     """
     slugs = _projects_audited_by(user, project)
     events = Event.objects.all()
@@ -45,47 +45,45 @@ def readable_by(user: Any, project: str | None = None) -> EventQuerySet:
 
 
 def _projects_audited_by(user: User, project: str | None) -> Collection[str] | None:
-    """Return the slugs of the projects whose events the account may read; None is everything.
+    """Return the slugs of the projects that the user can audit, or None for the whole log.
 
-    Events of no project (people, roles, policies) are only read by those who may read everything.
-
-    Args:
-        user: who asks.
-        project: the slug of the only project that is asked for, if one is.
+    Events without a project (users, roles, policies) require access to the whole log.
 
     Raises:
-        NotFound: it may not see that project.
-        NotPermitted: it may read no part of the log, or not that project's.
+        NotFound: ``project`` is not visible to the user.
+        NotPermitted: The user cannot read the log, or this project's part of it.
     """
     if administers(user):
         return None
-    everything, slugs = _slugs_of(user)
-    if everything:
+    reads_all, slugs = _slugs_of(user)
+    if reads_all:
         return None
     if project is not None and project not in slugs:
         _refuse(user, project)
     if not slugs:
         raise NotPermitted(
-            "You may read no part of the audit log. A role that reads it in a project would "
-            "allow it; the project's administrators give roles."
+            "You do not have permission to read the audit log. Ask a project administrator for a "
+            "role that includes it."
         )
     return slugs
 
 
 def _slugs_of(user: User) -> tuple[bool, list[str]]:
-    """Return whether it may read everything, and the slugs; one query for both."""
+    """Return whether the user can read the whole log, and the audited slugs. Runs one query."""
     codename = PortalPermission.VIEW_WHOLE_AUDIT.value.partition(".")[2]
-    portal = PermissionRow.objects.filter(
+    global_grants = PermissionRow.objects.filter(
         Q(user=user) | Q(group__user=user), codename=codename, content_type__app_label="catalog"
     )
     grants = ProjectUserObjectPermission.objects.held_by(user, Permission.VIEW_AUDIT.codename)
     slugs = ArraySubquery(grants.values("content_object__slug"))
-    row: tuple[bool, list[str]] = User.objects.values_list(Exists(portal), slugs).get(pk=user.pk)
+    row: tuple[bool, list[str]] = User.objects.values_list(Exists(global_grants), slugs).get(
+        pk=user.pk
+    )
     return row
 
 
 def _refuse(user: User, project: str) -> None:
-    found = Project.objects.visible_to(user).filter(slug=project).first()
-    if found is None:
-        raise NotFound(f"There is no project {project!r:.80} that you may see.")
-    require(Permission.VIEW_AUDIT, user, found)
+    visible_project = Project.objects.visible_to(user).filter(slug=project).first()
+    if visible_project is None:
+        raise NotFound(f"Project {project!r:.80} does not exist, or you do not have access to it.")
+    require(Permission.VIEW_AUDIT, user, visible_project)

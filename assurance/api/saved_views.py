@@ -1,4 +1,4 @@
-"""Saved views for machines: filters of the log under names, own ones and those of a project's readers."""
+"""API for saved audit log filters."""
 
 from collections.abc import Callable
 from typing import Any, Final, TypeVar
@@ -35,41 +35,42 @@ _FIELDS: Final = ", ".join(f"`{name}`" for name in EventFilter.base_fields)
 
 
 class SavedViewSerializer(serializers.Serializer[Any]):
-    """A view. It opens nothing: everybody sees in it what they may read."""
+    """A saved view. It grants no access: users only see the events that they can already read."""
 
     id = serializers.IntegerField(source="pk")
     name = serializers.CharField()
-    filter = serializers.SerializerMethodField(help_text=f"Of {_FIELDS} those that are used.")
+    filter = serializers.SerializerMethodField(help_text=f"The filters in use, out of {_FIELDS}.")
     shared_with = serializers.CharField(
-        source="project", allow_null=True, help_text="The project whose log's readers see it too."
+        source="project",
+        allow_null=True,
+        help_text="The project whose auditors can also use the view.",
     )
     owner = serializers.CharField(source="owner.username")
     created_at = serializers.DateTimeField()
 
     def get_filter(self, view: SavedView) -> dict[str, str]:
-        """Return the filter's fields."""
         return filter_of(view.query)
 
 
 class WantedViewSerializer(Strict):
-    """A view as it is to be."""
+    """The name, filter and sharing of a saved view."""
 
     name = serializers.CharField(max_length=LONGEST_NAME)
     filter = serializers.DictField(
         child=serializers.CharField(max_length=200, allow_blank=True),
-        help_text=f"Of {_FIELDS}; as on the page of the log.",
+        help_text=f"Any of {_FIELDS}, as on the audit log page.",
     )
     share = serializers.BooleanField(
         required=False,
         help_text=(
-            "With those who read the log of the filter's project, which must be named. Left out, a new view "
-            "is not shared, and a replaced one stays shared as it was."
+            "Share the view with the auditors of the project in the filter. If omitted, a "
+            "new view is private and a replaced view keeps its sharing."
         ),
     )
 
 
 class ViewNameSerializer(Strict):
-    """What the view is called from now on."""
+    """The view's new name."""
 
     name = serializers.CharField(max_length=LONGEST_NAME)
 
@@ -81,31 +82,31 @@ class SavedViewsView(GenericAPIView[SavedView]):
 
     @extend_schema(
         tags=["audit"],
-        summary="List the saved views of the log",
+        summary="List saved audit log views",
         operation_id="audit_views_list",
         responses={200: SavedViewSerializer(many=True)},
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request) -> Response:
-        """Your own, and those that are shared with the readers of a log that you may read."""
-        found = SavedView.objects.for_reader(request.user, some_reach(request.user))
-        rows = self.paginate_queryset(found.select_related("owner").order_by("-pk")) or []
+        """Returns your own views and those shared with projects that you can audit."""
+        views = SavedView.objects.for_reader(request.user, some_reach(request.user))
+        rows = self.paginate_queryset(views.select_related("owner").order_by("-pk")) or []
         return self.get_paginated_response(SavedViewSerializer(rows, many=True).data)
 
     @extend_schema(
         tags=["audit"],
-        summary="Save a view of the log",
+        summary="Create a saved view",
         operation_id="audit_views_save",
         request=WantedViewSerializer,
         responses={201: SavedViewSerializer},
         extensions=_SCOPE,
     )
     def post(self, request: Request) -> Response:
-        """Under a name that is unique among your own."""
-        wanted, sharing = _wanted(request, some_reach(request.user))
+        """The name must be unique among your views."""
+        fields, sharing = _wanted(request, some_reach(request.user))
         share_with = None if isinstance(sharing, Sharing) else sharing
-        made = _done(lambda: save_view(**wanted, share_with=share_with, by=request.user))
-        return Response(SavedViewSerializer(made).data, status=201)
+        view = _done(lambda: save_view(**fields, share_with=share_with, by=request.user))
+        return Response(SavedViewSerializer(view).data, status=201)
 
 
 class SavedViewView(GenericAPIView[SavedView]):
@@ -115,13 +116,13 @@ class SavedViewView(GenericAPIView[SavedView]):
 
     @extend_schema(
         tags=["audit"],
-        summary="Read a saved view",
+        summary="Get a saved view",
         operation_id="audit_views_read",
         responses={200: SavedViewSerializer},
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request, pk: int) -> Response:
-        """One of your own, or a shared one."""
+        """Returns one of your own views or a shared view."""
         return Response(SavedViewSerializer(_visible(request, pk)).data)
 
     @extend_schema(
@@ -133,11 +134,11 @@ class SavedViewView(GenericAPIView[SavedView]):
         extensions=_SCOPE,
     )
     def put(self, request: Request, pk: int) -> Response:
-        """Another filter and name; without `share` it stays shared as it was. Only its owner may."""
+        """Only the owner can replace a view. If `share` is omitted, sharing is unchanged."""
         view = _visible(request, pk)
-        wanted, share_with = _wanted(request, some_reach(request.user))
+        fields, share_with = _wanted(request, some_reach(request.user))
         replaced = _done(
-            lambda: replace_view(view, **wanted, share_with=share_with, by=request.user)
+            lambda: replace_view(view, **fields, share_with=share_with, by=request.user)
         )
         return Response(SavedViewSerializer(replaced).data)
 
@@ -150,11 +151,11 @@ class SavedViewView(GenericAPIView[SavedView]):
         extensions=_SCOPE,
     )
     def patch(self, request: Request, pk: int) -> Response:
-        """Only its owner may."""
+        """Only the owner can rename a view."""
         view = _visible(request, pk)
-        asked = ViewNameSerializer(data=request.data)
-        asked.is_valid(raise_exception=True)
-        name: str = asked.validated_data["name"]
+        serializer = ViewNameSerializer(data=request.data)
+        serializer.is_valid(raise_exception=True)
+        name: str = serializer.validated_data["name"]
         renamed = _done(lambda: rename_view(view, name, by=request.user))
         return Response(SavedViewSerializer(renamed).data)
 
@@ -167,7 +168,7 @@ class SavedViewView(GenericAPIView[SavedView]):
         extensions=_SCOPE,
     )
     def delete(self, request: Request, pk: int) -> Response:
-        """Only its owner may."""
+        """Only the owner can delete a view."""
         view = _visible(request, pk)
         _done(lambda: delete_view(view, by=request.user))
         return Response(status=204)
@@ -175,33 +176,36 @@ class SavedViewView(GenericAPIView[SavedView]):
 
 def _visible(request: Request, pk: int) -> SavedView:
     visible = SavedView.objects.for_reader(request.user, some_reach(request.user))
-    found = visible.select_related("owner").filter(pk=pk).first() if pk <= _LARGEST else None
-    if found is None:
-        raise NotFound(f"There is no saved view {pk} that you may use.")
-    return found
+    view = visible.select_related("owner").filter(pk=pk).first() if pk <= _LARGEST else None
+    if view is None:
+        raise NotFound(f"Saved view {pk} does not exist, or you do not have access to it.")
+    return view
 
 
 def _wanted(request: Request, reach: Reach) -> tuple[dict[str, Any], str | Sharing | None]:
-    """Return what a view is to be and whom it is to be shared with, as the actions take them."""
-    asked = WantedViewSerializer(data=request.data)
-    asked.is_valid(raise_exception=True)
-    wanted = asked.validated_data
-    if unknown := sorted(set(wanted["filter"]) - set(EventFilter.base_fields)):
-        raise ValidationError({"filter": [f"There is no filter {name:.40}." for name in unknown]})
-    form = EventFilter(reach, wanted["filter"])
+    """Validate the body and return the view's fields and sharing target."""
+    serializer = WantedViewSerializer(data=request.data)
+    serializer.is_valid(raise_exception=True)
+    fields = serializer.validated_data
+    if unknown := sorted(set(fields["filter"]) - set(EventFilter.base_fields)):
+        raise ValidationError({"filter": [f"Unknown filter {name:.40}." for name in unknown]})
+    form = EventFilter(reach, fields["filter"])
     if not form.is_valid():
-        said = [f"{name}: {' '.join(map(str, why))}" for name, why in form.errors.items()]
-        raise ValidationError({"filter": said})
+        errors = [
+            f"{name}: {' '.join(map(str, field_errors))}"
+            for name, field_errors in form.errors.items()
+        ]
+        raise ValidationError({"filter": errors})
     project: str = form.cleaned_data["project"]
-    if wanted.get("share") and not project:
+    if fields.get("share") and not project:
         raise ValidationError({"share": [SHARED_BY_PROJECT]})
-    sharing = (project if wanted["share"] else None) if "share" in wanted else Sharing.AS_IT_IS
-    return {"name": wanted["name"], "query": query_of(wanted["filter"])}, sharing
+    sharing = (project if fields["share"] else None) if "share" in fields else Sharing.AS_IT_IS
+    return {"name": fields["name"], "query": query_of(fields["filter"])}, sharing
 
 
-def _done(deed: Callable[[], T]) -> T:
+def _done(action: Callable[[], T]) -> T:
     try:
-        return deed()
+        return action()
     except NotYours as error:
         raise PermissionDenied(str(error)) from error
     except ViewRefused as error:

@@ -1,4 +1,4 @@
-"""Bodies in which a misspelt field is an error and not a surprise."""
+"""A serializer base class that rejects unknown fields."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -8,12 +8,11 @@ from rest_framework.exceptions import ValidationError
 
 
 class Strict(serializers.Serializer[Any]):
-    """Refuses fields that it does not know."""
+    """Rejects unknown fields, so that a typo causes an error instead of being ignored."""
 
     def to_internal_value(self, data: Any) -> Any:
-        """Return the checked values."""
         if isinstance(data, Mapping) and (
             unknown := sorted(set(map(str, data)) - set(self.fields))
         ):
-            raise ValidationError({name: ["There is no such field here."] for name in unknown})
+            raise ValidationError({name: ["Unknown field."] for name in unknown})
         return super().to_internal_value(data)

@@ -1,4 +1,4 @@
-"""REST addresses of the app, below /api/v1/."""
+"""API routes under /api/v1/."""
 
 from django.urls import URLPattern, URLResolver, path
 
@@ -39,7 +39,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("audit/destinations/<int:pk>/dead-letters/send-again/", SendAgainView.as_view()),
     path("audit/events/", EventsView.as_view()),
     path("audit/events/<int:pk>/", EventView.as_view()),
-    # The formats of transparency logs have no slash at the end of an address.
+    # Transparency log specifications use URLs without a trailing slash.
     path("audit/events/<uuid:uid>/proof", ProofView.as_view()),
     path("audit/log/checkpoint", CheckpointView.as_view()),
     path("audit/log/consistency", ConsistencyView.as_view()),

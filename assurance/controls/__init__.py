@@ -1,1 +1,1 @@
-"""Control catalogues: what frameworks ask for, which records show it, and how those stand."""
+"""Compliance frameworks, their controls, and the checks that evaluate them."""

@@ -1,4 +1,4 @@
-"""How checks and controls stand: one statement for any number of them."""
+"""Evaluate any number of checks and controls in a single query."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -14,32 +14,32 @@ from assurance.controls.checks import shared_parts
 from assurance.controls.question import Question
 
 SHOWN: Final = 5
-"""Exceptions of a check that an overview carries."""
+"""Exceptions per check on the overview page."""
 MOST_SHOWN: Final = 200
-"""And its own page at most; a pack has all of them."""
+"""Exceptions per check on a control's page. Evidence packs include all of them."""
 
 
 class Standing(StrEnum):
-    """What the records say of a control. It is never a judgement of the control itself."""
+    """A control's status according to the records. It does not assess effectiveness."""
 
     MET = "met"
     EXCEPTIONS = "exceptions"
     NOTHING = "nothing"
-    """There was no case yet."""
+    """There are no records to check yet."""
     NOT_COVERED = "not_covered"
-    """Gatehouse has no records of it."""
+    """Gatehouse has no checks for this control."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Departure:
-    """A case in which the rule does not hold.
+    """A record that fails a check.
 
     Attributes:
-        about: the type of what it is about, as in the log.
-        id: its key.
-        label: its name for people.
-        at: when, ISO 8601 in UTC; empty when it is of no time.
-        why: in a sentence.
+        about: The object type, as used in the audit log.
+        id: The object's key.
+        label: The object's display name.
+        at: An ISO 8601 timestamp in UTC, or empty if there is none.
+        why: The reason for the failure.
     """
 
     about: str
@@ -51,15 +51,15 @@ class Departure:
 
 @dataclass(frozen=True, kw_only=True)
 class Result:
-    """What a check found.
+    """The result of one check.
 
     Attributes:
-        cases: how many there were.
-        exceptions: in how many of them the rule does not hold.
-        shown: some of those, the newest first; none when the reader may not read whom they concern.
-        withheld: whether that is so.
-        listed_count: how many records an informational check lists.
-        listed: some of those, the newest first.
+        cases: The number of records checked.
+        exceptions: The number of records that failed.
+        shown: The latest exceptions. Empty if the user cannot read them.
+        withheld: Whether exceptions are hidden from the user.
+        listed_count: The number of records that an informational check lists.
+        listed: The latest of those records.
     """
 
     check: Check
@@ -72,7 +72,6 @@ class Result:
 
     @property
     def standing(self) -> Standing:
-        """Its state."""
         if self.exceptions:
             return Standing.EXCEPTIONS
         return Standing.MET if self.cases else Standing.NOTHING
@@ -80,14 +79,14 @@ class Result:
 
 @dataclass(frozen=True, kw_only=True)
 class Answer:
-    """How a control stands."""
+    """A control and the results of its checks."""
 
     control: Control
     results: Sequence[Result]
 
     @property
     def standing(self) -> Standing:
-        """Exceptions outweigh everything; what was not seen yet is not met."""
+        """The overall status. Any exception fails the control, and it is not met without records."""
         states = {result.standing for result in self.results}
         if not states:
             return Standing.NOT_COVERED
@@ -97,68 +96,64 @@ class Answer:
 
     @property
     def cases(self) -> int:
-        """How many cases its checks looked at."""
         return sum(result.cases for result in self.results)
 
     @property
     def exceptions(self) -> int:
-        """How many of them are exceptions."""
         return sum(result.exceptions for result in self.results)
 
 
 def answers(
-    controls: Iterable[Control], asked: Question, *, whole: bool, shown: int = SHOWN
+    controls: Iterable[Control], scope: Question, *, whole: bool, shown: int = SHOWN
 ) -> list[Answer]:
-    """Return how the controls stand, in their order; one query, whatever they are.
+    """Evaluate the controls in one query and return the results in the same order.
 
     Args:
-        controls: which.
-        asked: about what.
-        whole: whether the reader may read the whole log.
-        shown: how many exceptions of each check are told of.
+        whole: Whether the user can read the whole audit log.
+        shown: The maximum number of exceptions to return per check.
     """
-    wanted = list(controls)
-    return answers_from(wanted, results(checks_of(wanted), asked, whole=whole, shown=shown))
+    control_list = list(controls)
+    return answers_from(
+        control_list, results(checks_of(control_list), scope, whole=whole, shown=shown)
+    )
 
 
 def checks_of(controls: Iterable[Control]) -> list[Check]:
-    """Return what shows the controls, each check once."""
+    """Return the controls' checks without duplicates."""
     return list({check.name: check for control in controls for check in control.checks}.values())
 
 
-def answers_from(controls: Iterable[Control], found: Mapping[str, Result]) -> list[Answer]:
-    """Return how the controls stand by what their checks found."""
+def answers_from(controls: Iterable[Control], by_name: Mapping[str, Result]) -> list[Answer]:
+    """Group check results by control."""
     return [
-        Answer(control=control, results=[found[check.name] for check in control.checks])
+        Answer(control=control, results=[by_name[check.name] for check in control.checks])
         for control in controls
     ]
 
 
 def results(
-    checks: Sequence[Check], asked: Question, *, whole: bool, shown: int = SHOWN
+    checks: Sequence[Check], scope: Question, *, whole: bool, shown: int = SHOWN
 ) -> Mapping[str, Result]:
-    """Return what the checks found, by their names."""
-    return results_of(checks, rows_for(checks, asked.parameters, shown=shown), whole=whole)
+    """Run the checks and return their results by name."""
+    return results_of(checks, rows_for(checks, scope.parameters, shown=shown), whole=whole)
 
 
 def rows_for(
     checks: Sequence[Check], parameters: Mapping[str, Any], *, shown: int, within: str = ""
 ) -> list[Sequence[Any]]:
-    """Return a row per check, for ``results_of``.
+    """Run the checks and return one raw row per check.
 
     Args:
-        checks: which.
-        parameters: the question's.
-        shown: how many exceptions of each are told of.
-        within: how long it may take, as PostgreSQL writes it; else as long as any statement.
+        shown: The maximum number of exceptions to return per check.
+        within: A PostgreSQL statement timeout such as ``2s``. Empty uses the default.
 
     Raises:
-        OperationalError: it took longer.
+        OperationalError: The query timed out.
     """
     if not checks:
         return []
     with transaction.atomic(), connection.cursor() as cursor:
-        # Short statements gain nothing from compiled code, and this one is many short ones.
+        # JIT compilation only slows this query down, because it consists of many short subqueries.
         cursor.execute("SET LOCAL jit = off")
         if within:
             cursor.execute("SELECT set_config('statement_timeout', %s, true)", [within])
@@ -172,15 +167,15 @@ def rows_for(
 def results_of(
     checks: Sequence[Check], rows: Iterable[Sequence[Any]], *, whole: bool
 ) -> dict[str, Result]:
-    """Return what the rows of ``statement_for(checks)`` say."""
+    """Convert raw rows into results by check name."""
     return {
-        checks[which].name: _result(checks[which], cases, exceptions, listed, whole=whole)
-        for which, cases, exceptions, listed in rows
+        checks[index].name: _result(checks[index], cases, exceptions, listed, whole=whole)
+        for index, cases, exceptions, listed in rows
     }
 
 
 def statement_for(checks: Sequence[Check]) -> str:
-    """Return one statement that counts them all: the check's place, cases, exceptions, and some of these."""
+    """Build SQL that returns each check's index, case count, exception count and latest exceptions."""
     cases = [f"cases_{n} AS MATERIALIZED ({check.sql})" for n, check in enumerate(checks)]
     counts = [
         _COUNT.format(n=n, **(_LISTED if check.informational else _EXCEPTIONS))
@@ -203,9 +198,7 @@ FROM cases_{n}
 
 def _result(check: Check, cases: int, exceptions: int, listed: Any, *, whole: bool) -> Result:
     withheld = check.of_portal and not whole and exceptions > 0
-    departures = [] if withheld else [Departure(**each) for each in orjson.loads(listed)]
+    records = [] if withheld else [Departure(**row) for row in orjson.loads(listed)]
     if check.informational:
-        return Result(check=check, cases=0, exceptions=0, listed_count=cases, listed=departures)
-    return Result(
-        check=check, cases=cases, exceptions=exceptions, shown=departures, withheld=withheld
-    )
+        return Result(check=check, cases=0, exceptions=0, listed_count=cases, listed=records)
+    return Result(check=check, cases=cases, exceptions=exceptions, shown=records, withheld=withheld)

@@ -1,4 +1,4 @@
-"""The catalogues: files that say what each control asks for and which checks show it."""
+"""Load the YAML catalogs that define each framework's controls and their checks."""
 
 import json
 from collections.abc import Iterator, Mapping, Sequence
@@ -21,15 +21,15 @@ _SCHEMA_FILE: Final = _HERE / "catalogue.schema.json"
 
 @dataclass(frozen=True, kw_only=True)
 class Control:
-    """What one clause asks for.
+    """One requirement of a compliance framework.
 
     Attributes:
-        framework: the key of its catalogue.
-        id: as the framework numbers it.
-        title: in our words.
-        asks: in a sentence.
-        checks: what shows it; none when Gatehouse has no records of it.
-        left_to: a sentence: what Gatehouse does not show, and who must; empty when there is nothing.
+        framework: The framework's key.
+        id: The framework's own identifier for the control.
+        title: A paraphrased title.
+        asks: A summary of the requirement.
+        checks: The checks that provide evidence. Empty if Gatehouse has none.
+        left_to: The evidence needed from outside Gatehouse, if any.
     """
 
     framework: str
@@ -41,19 +41,18 @@ class Control:
 
     @property
     def name(self) -> str:
-        """Its name everywhere else, such as ``soc2/CC8.1``."""
+        """The qualified name, such as ``soc2/CC8.1``."""
         return f"{self.framework}/{self.id}"
 
 
 @dataclass(frozen=True, kw_only=True)
 class Framework:
-    """A catalogue.
+    """A compliance framework.
 
     Attributes:
-        key: in addresses.
-        title: its name.
-        edition: which text the numbers are of.
-        note: what to know when reading it.
+        key: The identifier used in URLs.
+        edition: The version of the standard that the control IDs refer to.
+        note: A remark displayed with the framework.
     """
 
     key: str
@@ -65,34 +64,34 @@ class Framework:
 
 @cache
 def frameworks() -> tuple[Framework, ...]:
-    """Return the catalogues, the built-in ones and those of settings.CONTROLS_DIR, in their order.
+    """Return the built-in frameworks followed by those in settings.CONTROLS_DIR.
 
     Raises:
-        BrokenCatalogue: says which file, and what is wrong with it.
+        BrokenCatalogue: A catalog file is invalid.
     """
-    found = [read(path) for path in _files()]
-    keys = [each.key for each in found]
-    if twice := {key for key in keys if keys.count(key) > 1}:
-        raise BrokenCatalogue(f"There are two catalogues called {min(twice)}.")
-    return tuple(found)
+    loaded = [read(path) for path in _files()]
+    keys = [framework.key for framework in loaded]
+    if duplicates := {key for key in keys if keys.count(key) > 1}:
+        raise BrokenCatalogue(f"Two catalogs define the framework {min(duplicates)}.")
+    return tuple(loaded)
 
 
 def control_named(name: str) -> Control | None:
-    """Return the control of that name, such as ``soc2/CC8.1``."""
+    """Return the control with a qualified name such as ``soc2/CC8.1``, or None."""
     return _by_name().get(name)
 
 
 def read(path: Path) -> Framework:
-    """Return the catalogue in a file.
+    """Load a framework from a catalog file.
 
     Raises:
-        BrokenCatalogue: it is not one.
+        BrokenCatalogue: The file is invalid.
     """
     try:
         document = yaml.safe_load(path.read_text(encoding="utf-8"))
     except (yaml.YAMLError, UnicodeDecodeError) as error:
-        raise BrokenCatalogue(f"{path.name} cannot be read: {error}") from error
-    problems = sorted(_validator().iter_errors(document), key=lambda each: each.json_path)
+        raise BrokenCatalogue(f"Cannot parse {path.name}: {error}") from error
+    problems = sorted(_validator().iter_errors(document), key=lambda problem: problem.json_path)
     if problems:
         raise BrokenCatalogue(f"{path.name}, {problems[0].json_path}: {problems[0].message}")
     return _framework(path.name, document)
@@ -100,7 +99,7 @@ def read(path: Path) -> Framework:
 
 @cache
 def _by_name() -> Mapping[str, Control]:
-    return {each.name: each for framework in frameworks() for each in framework.controls}
+    return {control.name: control for framework in frameworks() for control in framework.controls}
 
 
 def _files() -> Iterator[Path]:
@@ -116,10 +115,10 @@ def _validator() -> Draft202012Validator:
 
 def _framework(file: str, document: Mapping[str, Any]) -> Framework:
     key = document["framework"]
-    controls = tuple(_control(file, key, each) for each in document["controls"])
-    ids = [each.id for each in controls]
-    if twice := {each for each in ids if ids.count(each) > 1}:
-        raise BrokenCatalogue(f"{file} has {min(twice)} twice.")
+    controls = tuple(_control(file, key, definition) for definition in document["controls"])
+    ids = [control.id for control in controls]
+    if duplicates := {control_id for control_id in ids if ids.count(control_id) > 1}:
+        raise BrokenCatalogue(f"{file} defines the control {min(duplicates)} more than once.")
     return Framework(
         key=key,
         title=document["title"],
@@ -129,24 +128,24 @@ def _framework(file: str, document: Mapping[str, Any]) -> Framework:
     )
 
 
-def _control(file: str, framework: str, written: Mapping[str, Any]) -> Control:
+def _control(file: str, framework: str, definition: Mapping[str, Any]) -> Control:
     return Control(
         framework=framework,
-        id=written["id"],
-        title=written["title"],
-        asks=written["asks"],
-        checks=tuple(_checks(file, written)),
-        left_to=written.get("left_to", ""),
+        id=definition["id"],
+        title=definition["title"],
+        asks=definition["asks"],
+        checks=tuple(_checks(file, definition)),
+        left_to=definition.get("left_to", ""),
     )
 
 
-def _checks(file: str, written: Mapping[str, Any]) -> Iterator[Check]:
-    known = all_checks()
-    names: Sequence[str] = written.get("shown_by", ())
+def _checks(file: str, definition: Mapping[str, Any]) -> Iterator[Check]:
+    available = all_checks()
+    names: Sequence[str] = definition.get("shown_by", ())
     for name in names:
-        if name not in known:
+        if name not in available:
             raise BrokenCatalogue(
-                f"{file}, {written['id']}: there is no check {name!r}. There are "
-                f"{', '.join(sorted(known))}."
+                f"{file}, {definition['id']}: unknown check {name!r}. Available checks: "
+                f"{', '.join(sorted(available))}."
             )
-        yield known[name]
+        yield available[name]

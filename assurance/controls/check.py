@@ -1,7 +1,7 @@
-"""Checks: what the records say about one rule, over a period.
+"""Compliance checks: SQL queries that test one rule over a period.
 
-A check is a SELECT whose rows are the cases that the rule is about, each with whether it holds. Counting
-them is the status, those that do not hold are the exceptions, and the rows go as they are into a pack.
+A check returns one row per record, with a flag for whether the record passes. The counts give the
+status, failing rows are the exceptions, and evidence packs include the rows unchanged.
 """
 
 from collections.abc import Mapping, Sequence
@@ -9,27 +9,26 @@ from dataclasses import dataclass, field
 from typing import Final
 
 PARAMETERS: Final = ("projects", "environment", "since", "until")
-"""What the SQL may name: slugs or NULL for all, a name or NULL, and two times (each may be NULL)."""
+"""The SQL parameters: project slugs, an environment name and the period. Each can be NULL."""
 
 COLUMNS: Final = ("about", "id", "label", "at", "holds", "why", "cases")
-"""Of every check: type, key and label of the thing, when, whether it holds, why not, how many cases it is."""
+"""The result columns: object type, key, label, time, pass flag, failure reason and case count."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Check:
-    """One rule.
+    """One compliance check.
 
     Attributes:
-        name: under which catalogues name it.
-        title: the rule, as a sentence without its full stop.
-        cases: what is counted, in the plural.
-        source: tables that it reads.
-        needs: the shared parts of its source that the SQL reads from.
-        sql: a SELECT of COLUMNS.
-        of_portal: whether it is about the whole portal, whichever project is asked about. Whom its
-            exceptions concern is then only told to those who read the whole log.
-        informational: whether it only lists records for the auditor. Its rows hold and count as zero cases,
-            so they do not affect the status of a control.
+        name: The identifier used in catalogs.
+        title: The rule, as a sentence without a period.
+        cases: A plural noun for the records that are counted.
+        source: The tables that the query reads.
+        needs: The shared CTEs that the query uses.
+        sql: A SELECT that returns the result columns.
+        of_portal: Whether the check is instance-wide. Only users who can read the whole
+            audit log see the exceptions of such a check.
+        informational: Whether the check only lists records, without affecting the status.
     """
 
     name: str
@@ -44,11 +43,10 @@ class Check:
 
 @dataclass(frozen=True, kw_only=True)
 class CheckSource:
-    """What an app can show.
+    """The checks for one app.
 
     Attributes:
-        checks: its checks.
-        shared: SQL that several of them read from, by name; a later one may read from an earlier one.
+        shared: CTEs used by several checks, by name. A CTE can refer to earlier ones.
     """
 
     checks: Sequence[Check]

@@ -1,7 +1,7 @@
-"""How controls stand, on a page that takes no longer the more there is to count.
+"""Evaluate controls for a page within a fixed time limit.
 
-What can be counted in a moment is counted then. For anything else a worker counts, and pages show what it
-found last, with its time.
+Fast evaluations run in the request. Slow ones move to a worker, and the page shows the latest
+cached result with its timestamp.
 """
 
 import hashlib
@@ -32,18 +32,18 @@ from catalog.nudges import nudge
 
 COUNT: Final = "audit.count_controls"
 AT_ONCE: Final = "2s"
-"""A page takes so long at most, and only when nobody asked the same before."""
+"""The statement timeout for evaluating in the request when nothing is cached."""
 FRESH_FOR: Final = timedelta(minutes=5)
 KEPT_FOR: Final = timedelta(days=2)
 
 
 @dataclass(frozen=True, kw_only=True)
 class Counted:
-    """How controls stand, or that it is still being counted.
+    """Control results for a page.
 
     Attributes:
-        answers: in the order of the controls; None while a worker counts for the first time.
-        at: when that was; None is now.
+        answers: The results in control order, or None until a worker first computes them.
+        at: When a cached result was computed. None for a live result.
     """
 
     answers: Sequence[Answer] | None
@@ -51,35 +51,35 @@ class Counted:
 
 
 def counted(
-    controls: Sequence[Control], asked: Question, *, whole: bool, shown: int = SHOWN
+    controls: Sequence[Control], scope: Question, *, whole: bool, shown: int = SHOWN
 ) -> Counted:
-    """Return how the controls stand; the arguments are those of ``answers``."""
+    """Return live or cached results. Takes the same arguments as ``evaluate_controls``."""
     checks = checks_of(controls)
-    key = _key(checks, asked.document, shown)
+    key = _key(checks, scope.document, shown)
     count = ControlCount.objects.filter(key=key).first()
     if count is None:
         try:
-            rows = rows_for(checks, asked.document, shown=shown, within=AT_ONCE)
+            rows = rows_for(checks, scope.document, shown=shown, within=AT_ONCE)
         except OperationalError:
-            count = _want(key, checks, asked.document, shown)
+            count = _want(key, checks, scope.document, shown)
         else:
-            found = results_of(checks, rows, whole=whole)
-            return Counted(answers=answers_from(controls, found))
+            results = results_of(checks, rows, whole=whole)
+            return Counted(answers=answers_from(controls, results))
     elif count.counted_at is None or count.counted_at < timezone.now() - FRESH_FOR:
         _want_again(count)
     if count.found is None:
         return Counted(answers=None)
-    found = results_of(checks, count.found, whole=whole)
-    return Counted(answers=answers_from(controls, found), at=count.counted_at)
+    results = results_of(checks, count.found, whole=whole)
+    return Counted(answers=answers_from(controls, results), at=count.counted_at)
 
 
 def count_now(pk: int) -> None:
-    """Count what is wanted, unless somebody else is busy with it."""
+    """Run a queued evaluation, unless another worker has claimed it."""
     if not ControlCount.objects.waiting().filter(pk=pk).update(begun_at=timezone.now()):
         return
     count = ControlCount.objects.get(pk=pk)
-    known = all_checks()
-    checks = [known[name] for name in count.checks if name in known]
+    available = all_checks()
+    checks = [available[name] for name in count.checks if name in available]
     at = timezone.now()
     rows = rows_for(checks, count.parameters, shown=count.shown, within="15min")
     ControlCount.objects.filter(pk=pk).update(
@@ -88,20 +88,20 @@ def count_now(pk: int) -> None:
 
 
 def sweep() -> None:
-    """Find counts whose nudge was lost, and forget those that nobody wants any more."""
+    """Re-enqueue pending evaluations and delete cached results that are no longer used."""
     ControlCount.objects.filter(wanted_at=None, counted_at__lt=timezone.now() - KEPT_FOR).delete()
     for pk in ControlCount.objects.waiting().values_list("pk", flat=True)[:20]:
         nudge(COUNT, pk)
 
 
 def _want(key: str, checks: Sequence[Check], parameters: Any, shown: int) -> ControlCount:
-    wanted = {
+    defaults = {
         "checks": [check.name for check in checks],
         "parameters": parameters,
         "shown": shown,
         "wanted_at": timezone.now(),
     }
-    count, _ = ControlCount.objects.get_or_create(key=key, defaults=wanted)
+    count, _ = ControlCount.objects.get_or_create(key=key, defaults=defaults)
     nudge(COUNT, count.pk)
     return count
 
@@ -112,6 +112,6 @@ def _want_again(count: ControlCount) -> None:
 
 
 def _key(checks: Sequence[Check], parameters: Any, shown: int) -> str:
-    """Return the same only for what finds the same; another version of a check counts anew."""
-    decides = [statement_for(checks) if checks else "", parameters, shown]
-    return hashlib.sha256(orjson.dumps(decides)).hexdigest()
+    """Return a cache key over the SQL and parameters, so that changing a check invalidates it."""
+    inputs = [statement_for(checks) if checks else "", parameters, shown]
+    return hashlib.sha256(orjson.dumps(inputs)).hexdigest()

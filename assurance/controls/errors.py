@@ -1,12 +1,12 @@
-"""Why nothing is said about controls."""
+"""Errors raised by compliance controls."""
 
 
 class QuestionRefused(Exception):
-    """What was asked makes no sense.
+    """The requested evaluation scope is invalid.
 
     Attributes:
-        sentence: for people; says what would do.
-        field: the field at fault.
+        sentence: The user-facing message.
+        field: The invalid field.
     """
 
     def __init__(self, sentence: str, *, field: str) -> None:
@@ -16,4 +16,4 @@ class QuestionRefused(Exception):
 
 
 class BrokenCatalogue(Exception):
-    """A file of controls is not what its schema asks for, or names a check that nobody has."""
+    """A catalog file does not match the schema or refers to an unknown check."""

@@ -1,4 +1,4 @@
-"""What people ask about controls."""
+"""The filter form of the compliance pages."""
 
 from datetime import date
 from typing import Any
@@ -12,14 +12,14 @@ from catalog.log_readers import Reach
 
 
 class QuestionForm(forms.Form):
-    """Which project, environment and period."""
+    """Selects the project, environment and period to evaluate."""
 
     project = forms.ChoiceField(label="Project", required=False)
     environment = forms.CharField(
         label="Environment",
         required=False,
         max_length=63,
-        widget=forms.TextInput(attrs={"placeholder": "all of them", "autocomplete": "off"}),
+        widget=forms.TextInput(attrs={"placeholder": "All environments", "autocomplete": "off"}),
     )
     since = DayField(label="From", required=False)
     until = DayField(label="To", required=False)
@@ -30,22 +30,22 @@ class QuestionForm(forms.Form):
         self.question: Question | None = None
         project = self.fields["project"]
         if isinstance(project, forms.ChoiceField):
-            every = "All" if reach.whole else "All that you may audit"
-            project.choices = [("", every), *((slug, slug) for slug in reach.projects)]
+            all_label = "All" if reach.whole else "All that you can audit"
+            project.choices = [("", all_label), *((slug, slug) for slug in reach.projects)]
 
     def clean(self) -> dict[str, Any]:
-        """Put the question together."""
-        asked: dict[str, Any] = super().clean() or self.cleaned_data
-        since: date | None = asked.get("since")
-        until: date | None = asked.get("until")
+        """Build the evaluation scope from the fields."""
+        cleaned: dict[str, Any] = super().clean() or self.cleaned_data
+        since: date | None = cleaned.get("since")
+        until: date | None = cleaned.get("until")
         try:
             self.question = question(
                 self._reach,
-                project=asked.get("project") or None,
-                environment=asked.get("environment") or None,
+                project=cleaned.get("project") or None,
+                environment=cleaned.get("environment") or None,
                 since=begin_of(since) if since else None,
                 until=end_of(until) if until else None,
             )
         except QuestionRefused as error:
             self.add_error(error.field, error.sentence)
-        return asked
+        return cleaned

@@ -1,4 +1,4 @@
-"""What a worker counted because it takes too long for a page."""
+"""Cached results of control evaluations that are too slow to run in a request."""
 
 from datetime import timedelta
 from typing import Final
@@ -8,32 +8,30 @@ from django.db.models import Q
 from django.utils import timezone
 
 GIVEN_UP_AFTER: Final = timedelta(minutes=15)
-"""Nobody counts for so long: the worker died."""
+"""After this long, the worker is presumed dead."""
 
 
 class ControlCountQuerySet(models.QuerySet["ControlCount"]):
-    """Reads of counts."""
-
     def waiting(self) -> "ControlCountQuerySet":
-        """Return those that somebody wants and nobody is busy with."""
+        """Return requested evaluations that no live worker has claimed."""
         idle = Q(begun_at=None) | Q(begun_at__lt=timezone.now() - GIVEN_UP_AFTER)
         return self.filter(idle, wanted_at__isnull=False)
 
 
 class ControlCount(models.Model):
-    """What checks found about one question."""
+    """The cached check results for one scope."""
 
     key = models.CharField(max_length=64, unique=True)
-    """A hash of all that decides what is found: the statement and its parameters."""
+    """A hash of the SQL and its parameters."""
     checks = models.JSONField()
-    """Their names."""
+    """The check names."""
     parameters = models.JSONField()
     shown = models.PositiveSmallIntegerField()
     found = models.JSONField(null=True)
-    """A row per check, for ``results_of``."""
+    """One raw row per check, for ``parse_check_rows``."""
     counted_at = models.DateTimeField(null=True)
     wanted_at = models.DateTimeField(null=True)
-    """Since when a newer count is wanted."""
+    """When a refresh was requested."""
     begun_at = models.DateTimeField(null=True)
 
     objects = ControlCountQuerySet.as_manager()

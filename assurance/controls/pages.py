@@ -1,4 +1,4 @@
-"""The compliance pages: how the controls of each framework stand, and the records behind it."""
+"""Compliance pages: control status by framework, with the underlying records."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -24,7 +24,7 @@ from catalog.log_readers import Reach, reach_of
 LOOKS: Final = {
     Standing.MET: ("Met", "good", "circle-check"),
     Standing.EXCEPTIONS: ("Exceptions", "bad", "alert-octagon"),
-    Standing.NOTHING: ("Nothing to show yet", "neutral", "circle-dashed"),
+    Standing.NOTHING: ("No data", "neutral", "circle-dashed"),
     Standing.NOT_COVERED: ("Not covered", "unknown", "circle-off"),
 }
 FIELDS: Final = ("project", "environment", "since", "until")
@@ -32,7 +32,7 @@ FIELDS: Final = ("project", "environment", "since", "until")
 
 @dataclass(frozen=True)
 class Shown:
-    """A control with how it looks and where it leads."""
+    """A control result with its badge and URL."""
 
     answer: Answer
     url: str
@@ -45,27 +45,30 @@ class Shown:
 @require_safe
 @login_required
 def compliance(request: HttpRequest) -> HttpResponse:
-    """``/audit/compliance/``: the controls of one framework, and how many of each stand in which way."""
+    """``/audit/compliance/``: one framework's controls, with totals by status."""
     reach = _reach(request)
     form = _form(request, reach)
-    listed = frameworks()
-    chosen = next((each for each in listed if each.key == request.GET.get("framework")), listed[0])
-    context: dict[str, Any] = {"form": form, "framework": chosen, "reset_url": request.path}
+    all_frameworks = frameworks()
+    selected = next(
+        (item for item in all_frameworks if item.key == request.GET.get("framework")),
+        all_frameworks[0],
+    )
+    context: dict[str, Any] = {"form": form, "framework": selected, "reset_url": request.path}
     status = HTTPStatus.OK
     if form.is_valid() and form.question is not None:
-        count = counted(chosen.controls, form.question, whole=reach.whole)
-        answers = count.answers or ()
-        rows = [_shown(request, each) for each in answers]
-        context |= {"rows": rows, "counts": _counts(answers), "counted": count}
+        evaluation = counted(selected.controls, form.question, whole=reach.whole)
+        answers = evaluation.answers or ()
+        rows = [_shown(request, answer) for answer in answers]
+        context |= {"rows": rows, "counts": _counts(answers), "counted": evaluation}
     else:
         status = HTTPStatus.UNPROCESSABLE_ENTITY
     context["tabs"] = [
         {
-            "label": each.title,
-            "url": f"{request.path}?{_query(request, framework=each.key)}",
-            "is_current": each is chosen,
+            "label": item.title,
+            "url": f"{request.path}?{_query(request, framework=item.key)}",
+            "is_current": item is selected,
         }
-        for each in listed
+        for item in all_frameworks
     ]
     return render(request, "audit/controls/compliance.html", context, status=status)
 
@@ -74,34 +77,37 @@ def compliance(request: HttpRequest) -> HttpResponse:
 @require_safe
 @login_required
 def control(request: HttpRequest, framework: str, name: str) -> HttpResponse:
-    """``/audit/compliance/<framework>/<control>/``: what a control asks, and the records that show it."""
+    """``/audit/compliance/<framework>/<control>/``: a control's requirement and check results."""
     reach = _reach(request)
-    found = control_named(f"{framework}/{name}")
-    if found is None:
+    selected = control_named(f"{framework}/{name}")
+    if selected is None:
         raise Http404
     form = _form(request, reach)
-    of = next(each for each in frameworks() if each.key == found.framework)
+    parent = next(item for item in frameworks() if item.key == selected.framework)
     context: dict[str, Any] = {
-        "control": found,
-        "framework": of,
+        "control": selected,
+        "framework": parent,
         "form": form,
         "reset_url": request.path,
         "crumbs": [
             ("Audit log", reverse("audit:events")),
             ("Compliance", reverse("audit:compliance")),
-            (of.title, f"{reverse('audit:compliance')}?{_query(request, framework=of.key)}"),
+            (
+                parent.title,
+                f"{reverse('audit:compliance')}?{_query(request, framework=parent.key)}",
+            ),
         ],
     }
     status = HTTPStatus.OK
     if form.is_valid() and form.question is not None:
-        count = counted([found], form.question, whole=reach.whole, shown=MOST_SHOWN)
+        evaluation = counted([selected], form.question, whole=reach.whole, shown=MOST_SHOWN)
         context |= {
-            "counted": count,
-            "pack_url": f"{reverse('audit:packs')}?{_query(request, control=found.name)}",
+            "counted": evaluation,
+            "pack_url": f"{reverse('audit:packs')}?{_query(request, control=selected.name)}",
         }
-        for answer in count.answers or ():
+        for answer in evaluation.answers or ():
             context["shown"] = _shown(request, answer)
-            context["results"] = [_result(each) for each in answer.results]
+            context["results"] = [_result(result) for result in answer.results]
     else:
         status = HTTPStatus.UNPROCESSABLE_ENTITY
     return render(request, "audit/controls/control.html", context, status=status)
@@ -115,17 +121,17 @@ def _reach(request: HttpRequest) -> Reach:
 
 
 def _form(request: HttpRequest, reach: Reach) -> QuestionForm:
-    """Return the form as it was sent, or with the usual period."""
-    asked = {name: request.GET.get(name, "") for name in FIELDS}
+    """Return the form bound to the query string, or to the default period."""
+    data = {name: request.GET.get(name, "") for name in FIELDS}
     if not any(name in request.GET for name in FIELDS):
-        asked["since"] = timezone.localdate(usual_since(timezone.now())).isoformat()
-    return QuestionForm(reach, asked)
+        data["since"] = timezone.localdate(usual_since(timezone.now())).isoformat()
+    return QuestionForm(reach, data)
 
 
-def _counts(listed: Sequence[Answer]) -> list[dict[str, Any]]:
-    standings = [each.standing for each in listed]
+def _counts(results: Sequence[Answer]) -> list[dict[str, Any]]:
+    statuses = [item.standing for item in results]
     return [
-        {"label": label, "tone": tone, "icon": icon, "count": standings.count(standing)}
+        {"label": label, "tone": tone, "icon": icon, "count": statuses.count(standing)}
         for standing, (label, tone, icon) in LOOKS.items()
     ]
 
@@ -147,25 +153,25 @@ def _result(result: Result) -> dict[str, Any]:
         "label": label,
         "tone": tone,
         "icon": icon,
-        "exceptions": [_departure(each) for each in records],
+        "exceptions": [_departure(record) for record in records],
         "more": result.exceptions + result.listed_count - len(records),
     }
 
 
-def _departure(departure: Departure) -> dict[str, str]:
-    if departure.about == "log":
+def _departure(record: Departure) -> dict[str, str]:
+    if record.about == "log":
         url = reverse("audit:health")
-    elif departure.about == "event":
-        url = reverse("audit:event", args=[departure.id])
+    elif record.about == "event":
+        url = reverse("audit:event", args=[record.id])
     else:
-        url = page_of(departure.about, departure.id, departure.id)
-    return {"url": url, "label": departure.label, "at": departure.at, "why": departure.why}
+        url = page_of(record.about, record.id, record.id)
+    return {"url": url, "label": record.label, "at": record.at, "why": record.why}
 
 
-def _query(request: HttpRequest, **more: str) -> str:
-    """Return the question as it stands in the address, with something more."""
+def _query(request: HttpRequest, **extra: str) -> str:
+    """Return the current filters as a query string, with extra parameters."""
     query = QueryDict(mutable=True)
-    for name, value in more.items():
+    for name, value in extra.items():
         query[name] = value
     for name in FIELDS:
         if name in request.GET:

@@ -1,4 +1,4 @@
-"""What is asked about controls: which projects, which environment, which period."""
+"""The scope of a control evaluation: projects, environment and period."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -14,13 +14,13 @@ USUAL_PERIOD: Final = timedelta(days=90)
 
 @dataclass(frozen=True, kw_only=True)
 class Question:
-    """What the answer is about.
+    """The records to evaluate.
 
     Attributes:
-        projects: their slugs; None is all of them.
-        environment: the name of the only one; None is all of them.
-        since: beginning of the period, included.
-        until: its end, not included; None is now.
+        projects: Project slugs, or None for all.
+        environment: An environment name, or None for all.
+        since: The start of the period, inclusive.
+        until: The end of the period, exclusive. None means now.
     """
 
     projects: tuple[str, ...] | None
@@ -30,12 +30,12 @@ class Question:
 
     @property
     def project(self) -> str | None:
-        """The only project, if it is one."""
+        """The project slug, if the scope has exactly one project."""
         return self.projects[0] if self.projects is not None and len(self.projects) == 1 else None
 
     @property
     def parameters(self) -> dict[str, Any]:
-        """The values for the checks' SQL."""
+        """The SQL parameters for the checks."""
         return {
             "projects": None if self.projects is None else list(self.projects),
             "environment": self.environment,
@@ -45,7 +45,6 @@ class Question:
 
     @property
     def document(self) -> dict[str, Any]:
-        """The question as JSON."""
         return {
             "projects": None if self.projects is None else list(self.projects),
             "environment": self.environment,
@@ -62,17 +61,19 @@ def question(
     since: datetime | None = None,
     until: datetime | None = None,
 ) -> Question:
-    """Return the question of a reader, who asks about no more than they may read.
+    """Build a scope limited to the projects that the user can audit.
 
     Raises:
-        QuestionRefused: it makes no sense, or goes further than the reader may read.
+        QuestionRefused: The scope is invalid or exceeds the user's access.
     """
     if project and not reach.includes(project):
-        raise QuestionRefused("There is no such project that you may audit.", field="project")
+        raise QuestionRefused(
+            "The project does not exist, or you cannot audit it.", field="project"
+        )
     if environment and not project:
-        raise QuestionRefused("Say which project the environment is in.", field="environment")
+        raise QuestionRefused("Select a project to filter by environment.", field="environment")
     if since and until and since >= until:
-        raise QuestionRefused("The period ends before it begins.", field="until")
+        raise QuestionRefused("The end of the period must be after its start.", field="until")
     return Question(
         projects=_projects(reach, project),
         environment=environment or None,
@@ -84,11 +85,11 @@ def question(
 def _projects(reach: Reach, project: str | None) -> tuple[str, ...] | None:
     if project:
         return (project,)
-    listed: Sequence[str] = reach.projects
-    return None if reach.whole else tuple(listed)
+    slugs: Sequence[str] = reach.projects
+    return None if reach.whole else tuple(slugs)
 
 
 def usual_since(today: datetime) -> datetime:
-    """Return where the period begins unless somebody says otherwise: midnight, some weeks ago."""
-    begin = today.astimezone(UTC) - USUAL_PERIOD
-    return begin.replace(hour=0, minute=0, second=0, microsecond=0)
+    """Return the default start of the period: midnight UTC, 90 days ago."""
+    start = today.astimezone(UTC) - USUAL_PERIOD
+    return start.replace(hour=0, minute=0, second=0, microsecond=0)

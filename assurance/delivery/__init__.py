@@ -1,1 +1,1 @@
-"""How fast and how safe: the four measures of software delivery, and where the time went."""
+"""DORA metrics and a breakdown of waiting time."""

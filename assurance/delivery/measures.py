@@ -1,7 +1,7 @@
-"""Count deliveries: from the deployments, and from the entries that each change request left.
+"""Compute DORA metrics from deployments and audit events.
 
-The four measures are DORA's (https://dora.dev/guides/dora-metrics-four-keys/). A change is counted where it
-arrived; its time begins when its newest artifact was registered, which is when CI had built it.
+See https://dora.dev/guides/dora-metrics-four-keys/. A change counts in the environment it was
+deployed to. Lead time starts when CI registered the release's newest artifact.
 """
 
 from collections.abc import Collection, Mapping
@@ -13,14 +13,14 @@ from catalog.statement import rows_of
 from releases.states import ChangeRequestState as State
 
 MOST: Final = 2000
-"""Change requests whose way is looked at, the newest."""
+"""Waiting time is computed from at most this many of the latest change requests."""
 WHOSE: Final[Mapping[str, Collection[State]]] = {
     "people": (State.AWAITING_APPROVAL,),
     "machines": (State.CHECKING, State.QUEUED, State.DEPLOYING, State.VERIFYING),
     "blocked": (State.BLOCKED,),
     "calendar": (State.APPROVED, State.SCHEDULED),
 }
-"""For whom a change request waits in which state."""
+"""Change request states by waiting-time category."""
 KINDS: Final = ("software", "models")
 
 _COUNTED: Final = """
@@ -63,14 +63,14 @@ SELECT state, sum(extract(epoch FROM until - recorded_at)) FROM (
 
 @dataclass(frozen=True)
 class Measures:
-    """What was delivered in a time; None where there is nothing to measure.
+    """DORA metrics for a period. A value is None if there is no data.
 
     Attributes:
-        deployments: changes that arrived.
-        lead_seconds: the median from the build to the arrival.
-        failure_rate: the part of the changes that failed, or were rolled back after they had arrived.
-        restore_seconds: the median from the arrival of a change to its rollback.
-        waited: seconds that all of them together waited, by for whom.
+        deployments: The number of successful deployments, excluding rollbacks.
+        lead_seconds: The median time from build to deployment.
+        failure_rate: The share of changes that failed or were rolled back.
+        restore_seconds: The median time from deployment to rollback.
+        waited: Total seconds spent waiting, by category.
     """
 
     deployments: int = 0
@@ -81,35 +81,35 @@ class Measures:
 
 
 def measured(
-    projects: Collection[int], begins: datetime, ends: datetime, *, tier: str | None = None
+    projects: Collection[int], start: datetime, end: datetime, *, tier: str | None = None
 ) -> tuple[dict[str, Measures], dict[int, Measures]]:
-    """Return the measures of everything, of software and of what holds models; and those of each project.
+    """Return metrics by release kind (all, software, models) and by project.
 
-    At most four queries. Where the time went is not counted for each project.
+    Runs at most four queries. Waiting time is not computed per project.
     """
-    asked = {
+    params = {
         "projects": list(projects),
-        "begins": begins,
-        "ends": ends,
+        "begins": start,
+        "ends": end,
         "tier": tier,
         "most": MOST,
     }
-    found = {"all": Measures(), **{kind: Measures() for kind in KINDS}}
+    by_kind = {"all": Measures(), **{kind: Measures() for kind in KINDS}}
     by_project = {}
-    for project, has_model, *counted, numbers in rows_of(_COUNTED, asked):
+    for project, has_model, *aggregates, numbers in rows_of(_COUNTED, params):
         if project is None:
             name = "all" if has_model is None else KINDS[bool(has_model)]
-            found[name] = replace(_measures(*counted), waited=_waited(numbers or []))
+            by_kind[name] = replace(_measures(*aggregates), waited=_waited(numbers or []))
         else:
-            by_project[project] = _measures(*counted)
-    return found, by_project
+            by_project[project] = _measures(*aggregates)
+    return by_kind, by_project
 
 
-def _measures(arrived: int, tried: int, bad: int, lead: Any, restore: Any) -> Measures:
+def _measures(succeeded: int, attempted: int, failed: int, lead: Any, restore: Any) -> Measures:
     return Measures(
-        deployments=arrived,
+        deployments=succeeded,
         lead_seconds=None if lead is None else float(lead),
-        failure_rate=bad / tried if tried else None,
+        failure_rate=failed / attempted if attempted else None,
         restore_seconds=None if restore is None else float(restore),
     )
 
@@ -120,6 +120,6 @@ def _waited(numbers: Collection[int]) -> dict[str, float]:
     streams = [f"change-request/{number}" for number in numbers]
     spent = {state: float(seconds) for state, seconds in rows_of(_SPENT, {"streams": streams})}
     return {
-        whose: sum(spent.get(str(state), 0.0) for state in states)
-        for whose, states in WHOSE.items()
+        category: sum(spent.get(str(state), 0.0) for state in states)
+        for category, states in WHOSE.items()
     }

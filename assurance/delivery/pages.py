@@ -1,4 +1,4 @@
-"""The page of the measures: for whoever asks where it waits."""
+"""The DORA metrics page."""
 
 from collections.abc import Iterator
 from datetime import timedelta
@@ -11,13 +11,13 @@ from catalog.models import Project, Team, Tier
 from catalog.templatetags.ui import duration
 from catalog.views.page import Page
 
-TIMES: Final = {"7": "7 days", "30": "30 days", "90": "90 days", "365": "a year"}
-_TITLES: Final = {"all": "Everything", "software": "Software", "models": "With models"}
+TIMES: Final = {"7": "7 days", "30": "30 days", "90": "90 days", "365": "1 year"}
+_TITLES: Final = {"all": "All releases", "software": "Software", "models": "Releases with models"}
 _WAITED: Final = {
-    "people": "for signatures",
-    "machines": "for machines",
-    "blocked": "blocked",
-    "calendar": "for their time",
+    "people": "Waiting for approval",
+    "machines": "Checks and deployment",
+    "blocked": "Blocked",
+    "calendar": "Waiting for schedule",
 }
 
 
@@ -27,37 +27,41 @@ class DeliveryPage(Page):
     template_name = "audit/delivery.html"
 
     def context(self) -> dict[str, Any]:
-        """Show one project, those of a team, or all that the reader sees."""
-        asked = self.request.GET
-        days = asked.get("days", "") if asked.get("days", "") in TIMES else "30"
-        tier = asked.get("tier", "") if asked.get("tier", "") in Tier.values else ""
-        seen = Project.objects.visible_to(self.caller).order_by("slug")
-        visible = list(seen)
+        """Return metrics for one project, a team's projects, or all visible projects."""
+        params = self.request.GET
+        days = params.get("days", "") if params.get("days", "") in TIMES else "30"
+        tier = params.get("tier", "") if params.get("tier", "") in Tier.values else ""
+        projects = Project.objects.visible_to(self.caller).order_by("slug")
+        visible = list(projects)
         teams = list(
             Team.objects.filter(
-                memberships__project__in=seen, memberships__ended_at=None
+                memberships__project__in=projects, memberships__ended_at=None
             ).distinct()
         )
-        team = next((each for each in teams if each.slug == asked.get("team")), None)
-        slug = next((each.slug for each in visible if each.slug == asked.get("project")), "")
-        chosen = [
-            each for each in (seen.of_team(team.pk) if team else visible) if slug in {"", each.slug}
+        team = next((team for team in teams if team.slug == params.get("team")), None)
+        slug = next(
+            (project.slug for project in visible if project.slug == params.get("project")), ""
+        )
+        selected = [
+            project
+            for project in (projects.of_team(team.pk) if team else visible)
+            if slug in {"", project.slug}
         ]
-        ends = timezone.now()
-        found, by_project = measured(
-            [each.pk for each in chosen],
-            ends - timedelta(days=int(days)),
-            ends,
+        end = timezone.now()
+        metrics, by_project = measured(
+            [project.pk for project in selected],
+            end - timedelta(days=int(days)),
+            end,
             tier=tier or None,
         )
         return {
-            "rows": [(title, _row(found[name], int(days))) for name, title in _TITLES.items()],
+            "rows": [(title, _row(metrics[name], int(days))) for name, title in _TITLES.items()],
             "of_projects": [
-                (each.name, _row(by_project[each.pk], int(days)))
-                for each in chosen
-                if each.pk in by_project
+                (project.name, _row(by_project[project.pk], int(days)))
+                for project in selected
+                if project.pk in by_project
             ],
-            "waited": list(_parts(found["all"])),
+            "waited": list(_parts(metrics["all"])),
             "projects": visible,
             "project": slug,
             "teams": teams,
@@ -69,15 +73,17 @@ class DeliveryPage(Page):
         }
 
 
-def _row(found: Measures, days: int) -> dict[str, str]:
-    weekly = found.deployments * 7 / days
+def _row(metrics: Measures, days: int) -> dict[str, str]:
+    weekly = metrics.deployments * 7 / days
     return {
-        "deployments": f"{found.deployments} ({weekly:.1f} a week)"
-        if found.deployments
+        "deployments": f"{metrics.deployments} ({weekly:.1f} per week)"
+        if metrics.deployments
         else "none",
-        "lead": _time(found.lead_seconds),
-        "failures": "none" if found.failure_rate is None else f"{100 * found.failure_rate:.0f} %",
-        "restore": _time(found.restore_seconds),
+        "lead": _time(metrics.lead_seconds),
+        "failures": "none"
+        if metrics.failure_rate is None
+        else f"{100 * metrics.failure_rate:.0f} %",
+        "restore": _time(metrics.restore_seconds),
     }
 
 
@@ -85,8 +91,8 @@ def _time(seconds: float | None) -> str:
     return "none" if seconds is None else str(duration(round(seconds)))
 
 
-def _parts(found: Measures) -> Iterator[dict[str, Any]]:
-    whole = sum(found.waited.values())
-    for name, seconds in found.waited.items():
-        part = seconds / whole if whole else 0
-        yield {"title": _WAITED[name], "percent": round(part * 100), "time": _time(seconds)}
+def _parts(metrics: Measures) -> Iterator[dict[str, Any]]:
+    total = sum(metrics.waited.values())
+    for name, seconds in metrics.waited.items():
+        share = seconds / total if total else 0
+        yield {"title": _WAITED[name], "percent": round(share * 100), "time": _time(seconds)}

@@ -1,4 +1,4 @@
-"""Numbers about changes and what runs, for ``/metrics``; of no project by name."""
+"""Prometheus gauges for changes, deployments and findings. They contain no project names."""
 
 from collections.abc import Iterator
 
@@ -15,29 +15,40 @@ from releases.states import UNDER_WAY
 
 
 def delivered() -> Iterator[Sample]:
-    """Yield them; a few queries that only count what is open, or by an index."""
-    open_ones = ChangeRequest.objects.filter(state__in=UNDER_WAY).values_list("state")
-    counted = dict(open_ones.annotate(Count("pk")).order_by())
+    """Yield the gauges. Each query counts only open records or uses an index."""
+    open_requests = ChangeRequest.objects.filter(state__in=UNDER_WAY).values_list("state")
+    request_counts = dict(open_requests.annotate(Count("pk")).order_by())
     for state in UNDER_WAY:
         labels: dict[str, str] = {"state": state}
-        meaning = "Change requests that have not ended."
-        yield Sample("gatehouse_change_requests", meaning, counted.get(state, 0), labels)
-    ended = dict(Deployment.objects.values_list("state").annotate(Count("pk")).order_by())
+        description = "Change requests in progress."
+        yield Sample("gatehouse_change_requests", description, request_counts.get(state, 0), labels)
+    deployment_counts = dict(
+        Deployment.objects.values_list("state").annotate(Count("pk")).order_by()
+    )
     for result in DeploymentState.values:
         labels = {"state": result}
-        yield Sample("gatehouse_deployments", "Deployments so far.", ended.get(result, 0), labels)
-    found = dict(Finding.objects.open().values_list("severity").annotate(Count("pk")).order_by())
+        yield Sample(
+            "gatehouse_deployments",
+            "Deployments by state.",
+            deployment_counts.get(result, 0),
+            labels,
+        )
+    finding_counts = dict(
+        Finding.objects.open().values_list("severity").annotate(Count("pk")).order_by()
+    )
     for severity in Severity.values:
         labels = {"severity": severity}
-        yield Sample("gatehouse_findings_open", "Open findings.", found.get(severity, 0), labels)
+        yield Sample(
+            "gatehouse_findings_open", "Open findings.", finding_counts.get(severity, 0), labels
+        )
     models = Finding.objects.open().of_models().count()
-    yield Sample("gatehouse_model_findings_open", "Open findings about models.", models)
-    trained = RetrainingRequest.objects.open().values_list("state").annotate(Count("pk"))
-    waiting = dict(trained.order_by())
+    yield Sample("gatehouse_model_findings_open", "Open model findings.", models)
+    retrainings = RetrainingRequest.objects.open().values_list("state").annotate(Count("pk"))
+    retraining_counts = dict(retrainings.order_by())
     for stage in RETRAINING_UNDER_WAY:
         labels = {"state": stage}
-        meaning = "Models that are trained again."
-        yield Sample("gatehouse_retrainings", meaning, waiting.get(stage, 0), labels)
-    yield Sample("gatehouse_signals_open", "Signals that hold.", Signal.objects.open().count())
-    watches = Watcher.objects.filter(lease_until__gt=timezone.now()).exists()
-    yield Sample("gatehouse_watcher_up", "1 if somebody watches the clusters.", float(watches))
+        description = "Retraining requests in progress."
+        yield Sample("gatehouse_retrainings", description, retraining_counts.get(stage, 0), labels)
+    yield Sample("gatehouse_signals_open", "Open alerts.", Signal.objects.open().count())
+    is_watching = Watcher.objects.filter(lease_until__gt=timezone.now()).exists()
+    yield Sample("gatehouse_watcher_up", "1 if a cluster watcher is running.", float(is_watching))

@@ -1,1 +1,1 @@
-"""What people do about the places to which the log is sent; audit.streaming sends."""
+"""Management of audit streaming destinations. ``audit.streaming`` does the sending."""

@@ -1,4 +1,4 @@
-"""What administrators fill in. What makes sense, the actions themselves check."""
+"""Streaming destination forms. The actions do the remaining validation."""
 
 from typing import Any, Final
 
@@ -9,10 +9,10 @@ from audit.streaming.models import BodyLayout, DestinationKind, RecordFormat
 from audit.streaming.wanted import LONGEST_NAME, LONGEST_URL
 
 _STARTS: Final = (
-    ("beginning", "With the first entry of the log"),
-    ("now", "With what is recorded from now on"),
+    ("beginning", "The first entry of the log"),
+    ("now", "New events only"),
 )
-_SECRET: Final = "Name of its file in STREAMING_SECRETS_DIR."  # noqa: S105 -- says where it is
+_SECRET: Final = "The name of a file in STREAMING_SECRETS_DIR."  # noqa: S105 -- says where it is
 _LONGEST_FILE: Final = 100
 LARGEST: Final = 2**63 - 1
 
@@ -23,38 +23,42 @@ class _Name(forms.CharField):
 
 
 class DestinationForm(forms.Form):
-    """How a destination is set up; only the fields of its kind."""
+    """A destination's configuration. Shows only the fields for its kind."""
 
     name = forms.CharField(
-        label="Name", max_length=LONGEST_NAME, help_text="Small letters, digits and hyphens."
+        label="Name", max_length=LONGEST_NAME, help_text="Lowercase letters, digits and hyphens."
     )
-    format = forms.ChoiceField(label="Records", choices=RecordFormat.choices)
+    format = forms.ChoiceField(label="Record format", choices=RecordFormat.choices)
     url = forms.CharField(
-        label="Address", max_length=LONGEST_URL, help_text="https://host/path, without a query."
+        label="URL", max_length=LONGEST_URL, help_text="https://host/path, without a query string."
     )
-    layout = forms.ChoiceField(label="Body", choices=BodyLayout.choices)
+    layout = forms.ChoiceField(label="Request body", choices=BodyLayout.choices)
     signing_secret = forms.CharField(
         label="Signing secret", max_length=_LONGEST_FILE, help_text=_SECRET
     )
     authorization_secret = _Name(
-        "Authorization", f"{_SECRET} Its content is sent as the Authorization header."
+        "Authorization header", f"{_SECRET} Its content is sent as the Authorization header."
     )
     host = forms.CharField(label="Host", max_length=253)
     port = forms.IntegerField(label="Port", min_value=1, max_value=65_535, initial=6514)
-    ca_file = _Name(
-        "Certificates that are trusted", f"{_SECRET} Those of the system unless you name one."
+    ca_file = _Name("CA certificates", f"{_SECRET} Defaults to the system's certificates.")
+    certificate_file = _Name(
+        "Client certificate", f"{_SECRET} Needed if the receiver requires mutual TLS."
     )
-    certificate_file = _Name("Our certificate", f"{_SECRET} For receivers that ask for one.")
-    key_file = _Name("Its key", f"{_SECRET} Unless the certificate's file holds it.")
+    key_file = _Name(
+        "Client key", f"{_SECRET} Leave empty if the certificate file includes the key."
+    )
     file_name = forms.CharField(
-        label="File", max_length=_LONGEST_FILE, help_text="Such as audit.jsonl, in STREAMING_ROOT."
+        label="File name",
+        max_length=_LONGEST_FILE,
+        help_text="A file in STREAMING_ROOT, such as audit.jsonl.",
     )
-    start = forms.ChoiceField(label="Begin", choices=_STARTS)
+    start = forms.ChoiceField(label="Start from", choices=_STARTS)
 
     def __init__(self, kind: str, *args: Any, is_new: bool, **options: Any) -> None:
         super().__init__(*args, **options)
-        wanted = {"name", "format", *_FIELDS[kind], *(["start"] if is_new else [])}
-        for name in set(self.fields) - wanted:
+        visible = {"name", "format", *_FIELDS[kind], *(["start"] if is_new else [])}
+        for name in set(self.fields) - visible:
             del self.fields[name]
 
 
@@ -66,8 +70,6 @@ _FIELDS: Final[dict[str, tuple[str, ...]]] = {
 
 
 class ReplayForm(forms.Form):
-    """From where the log is to be sent again."""
-
     from_index = forms.IntegerField(label="From entry", min_value=0)
 
     def __init__(self, *args: Any, reached: int, **options: Any) -> None:
@@ -75,17 +77,15 @@ class ReplayForm(forms.Form):
         last = max(reached - 1, 0)
         self.fields[
             "from_index"
-        ].help_text = f"By its index in the log, 0 to {last}: so far it was sent."
+        ].help_text = f"The index of an entry that was already sent, from 0 to {last}."
 
 
 class PauseForm(forms.Form):
-    """Why nothing is to be sent."""
-
-    why = forms.CharField(label="Why", max_length=LONGEST_REASON)
+    why = forms.CharField(label="Reason", max_length=LONGEST_REASON)
 
 
 class LetterForm(forms.Form):
-    """Which refused entry; none means all of them."""
+    """Selects one undelivered event, or all of them if the index is empty."""
 
     index = forms.IntegerField(
         min_value=0, max_value=LARGEST, required=False, widget=forms.HiddenInput
@@ -93,11 +93,12 @@ class LetterForm(forms.Form):
 
 
 class DismissForm(LetterForm):
-    """Why a place shall do without what it refused."""
-
     why = forms.CharField(
-        label="Why",
+        label="Reason",
         max_length=LONGEST_REASON,
         widget=forms.Textarea(attrs={"rows": 3}),
-        help_text="For whoever asks later why the place does not have it. Kept with the event.",
+        help_text=(
+            "Explain why the destination does not need these events. The reason is saved in the "
+            "audit log."
+        ),
     )

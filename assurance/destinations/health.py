@@ -1,4 +1,4 @@
-"""How a destination is, in a word that people read."""
+"""The status badge of a streaming destination."""
 
 from datetime import timedelta
 from typing import Final, NamedTuple
@@ -9,11 +9,11 @@ from audit.streaming.lag import Lag
 from audit.streaming.models import Destination
 
 NOTICED_AFTER: Final = timedelta(seconds=15)
-"""A destination that lacks no more than this is up to date."""
+"""A destination with less lag than this counts as up to date."""
 
 
 class Health(NamedTuple):
-    """A badge, and the sentence beside it."""
+    """A status badge and its description."""
 
     label: str
     tone: str
@@ -22,20 +22,22 @@ class Health(NamedTuple):
 
 
 def health_of(destination: Destination, lag: Lag) -> Health:
-    """Return how the destination is now."""
     if destination.is_paused:
-        sentence = f"Nothing is sent: {destination.paused_because}"
-        return Health("Paused", "neutral", "player-pause", sentence)
+        message = f"Reason for pausing: {destination.paused_because}"
+        return Health("Paused", "neutral", "player-pause", message)
     if destination.trouble:
-        when = _next(destination)
-        return Health("In trouble", "bad", "alert-octagon", f"{destination.trouble} {when}")
+        retry = _next(destination)
+        return Health("Failing", "bad", "alert-octagon", f"{destination.trouble} {retry}")
     if lag.seconds > NOTICED_AFTER.total_seconds():
-        return Health("Behind", "active", "loader-2", f"{_counted(lag.entries)} on the way.")
+        return Health("Behind", "active", "loader-2", f"{_counted(lag.entries)} pending.")
     if lag.dead_letters:
-        refused = _counted(lag.dead_letters)
-        sentence = f"It has everything but {refused} that it refused, and that wait for a decision."
-        return Health("Refused some", "warn", "alert-triangle", sentence)
-    return Health("Up to date", "good", "circle-check", "It has every sealed entry.")
+        rejected = _counted(lag.dead_letters)
+        message = (
+            f"Up to date except for {rejected} that the destination rejected. Retry or dismiss "
+            "undelivered events."
+        )
+        return Health("Undelivered events", "warn", "alert-triangle", message)
+    return Health("Up to date", "good", "circle-check", "All sealed entries have been delivered.")
 
 
 def _counted(entries: int) -> str:
@@ -44,6 +46,6 @@ def _counted(entries: int) -> str:
 
 def _next(destination: Destination) -> str:
     if destination.not_before is None or destination.not_before <= timezone.now():
-        return "It is tried again now."
+        return "Retrying now."
     seconds = round((destination.not_before - timezone.now()).total_seconds())
-    return f"It is tried again in {max(seconds, 1)} s."
+    return f"Retrying in {max(seconds, 1)} s."

@@ -1,4 +1,7 @@
-"""Where the log is sent, for people: administrators decide, whoever reads the whole log looks."""
+"""Streaming destination pages.
+
+Users who can read the whole audit log can view them. Only administrators can make changes.
+"""
 
 from collections.abc import Callable
 from http import HTTPStatus
@@ -42,9 +45,13 @@ F = TypeVar("F", bound=Form)
 
 LETTERS_SHOWN: Final = 50
 _CONTENT: Final = (
-    ("webhook", "Signed webhook", "POSTs that your SIEM or a function of yours takes."),
-    ("syslog", "Syslog over TLS", "RFC 5424 messages to a log server."),
-    ("file", "File of JSON lines", "A file that an agent on this machine ships."),
+    (
+        "webhook",
+        "Signed webhook",
+        "Sends signed HTTP POST requests to your SIEM or another endpoint.",
+    ),
+    ("syslog", "Syslog over TLS", "Sends RFC 5424 messages to a log server."),
+    ("file", "JSON Lines file", "Writes a local file for a log shipper to collect."),
 )
 
 
@@ -52,17 +59,17 @@ _CONTENT: Final = (
 @require_safe
 @login_required
 def destinations(request: HttpRequest) -> HttpResponse:
-    """``/audit/destinations/``: all of them, and how far behind each is."""
+    """``/audit/destinations/``: all destinations and their lag."""
     _ensure_may_look(request)
-    found = list(Destination.objects.all())
-    behind = lags(found)
+    all_destinations = list(Destination.objects.all())
+    lag_by_id = lags(all_destinations)
     rows = [
         {
-            "destination": each,
-            "lag": behind[each.pk],
-            "standing": health_of(each, behind[each.pk]),
+            "destination": dest,
+            "lag": lag_by_id[dest.pk],
+            "standing": health_of(dest, lag_by_id[dest.pk]),
         }
-        for each in found
+        for dest in all_destinations
     ]
     context = {"rows": rows, "may_change": may_stream(request.user), "kinds": _CONTENT}
     return render(request, "audit/streaming/destinations.html", context)
@@ -72,7 +79,7 @@ def destinations(request: HttpRequest) -> HttpResponse:
 @require_http_methods(["GET", "HEAD", "POST"])
 @login_required
 def new(request: HttpRequest, kind: str) -> HttpResponse:
-    """``/audit/destinations/new/<kind>/``: set up a further one."""
+    """``/audit/destinations/new/<kind>/``: create a destination."""
     _ensure_may_change(request)
     if kind not in DestinationKind.values:
         raise Http404
@@ -83,20 +90,20 @@ def new(request: HttpRequest, kind: str) -> HttpResponse:
         return _form(request, form, kind)
     fields = form.cleaned_data
     from_now = fields.pop("start") == "now"
-    wanted = Wanted(name="", kind=kind).with_changes(fields)
+    config = Wanted(name="", kind=kind).with_changes(fields)
     try:
-        made = create_destination(wanted, from_now=from_now, by=request.user)
+        created = create_destination(config, from_now=from_now, by=request.user)
     except StreamingRefused as error:
         return _form(request, _with_error(form, error), kind)
-    messages.success(request, f"The log is sent to {made.name} from now on.")
-    return redirect("audit:destination", pk=made.pk)
+    messages.success(request, f"Started streaming the audit log to {created.name}.")
+    return redirect("audit:destination", pk=created.pk)
 
 
 @never_cache
 @require_safe
 @login_required
 def destination(request: HttpRequest, pk: int) -> HttpResponse:
-    """``/audit/destinations/<pk>/``: how far it is, what it refused, and what can be done."""
+    """``/audit/destinations/<pk>/``: status, undelivered events and actions."""
     return _shown(request, _visible(request, pk))
 
 
@@ -104,31 +111,31 @@ def destination(request: HttpRequest, pk: int) -> HttpResponse:
 @require_safe
 @login_required
 def live(request: HttpRequest, pk: int) -> HttpResponse:
-    """``/audit/destinations/<pk>/live/``: the part of the page that changes."""
-    found = _visible(request, pk)
-    return render(request, "audit/streaming/live.html", _context(request, found))
+    """``/audit/destinations/<pk>/live/``: the polled status fragment."""
+    dest = _visible(request, pk)
+    return render(request, "audit/streaming/live.html", _context(request, dest))
 
 
 @never_cache
 @require_http_methods(["GET", "HEAD", "POST"])
 @login_required
 def change(request: HttpRequest, pk: int) -> HttpResponse:
-    """``/audit/destinations/<pk>/change/``: another address, another format."""
+    """``/audit/destinations/<pk>/change/``: edit the configuration."""
     _ensure_may_change(request)
-    found = _visible(request, pk)
+    dest = _visible(request, pk)
     if request.method != "POST":
-        initial = {name: getattr(found, name) for name in CONFIGURED}
+        initial = {name: getattr(dest, name) for name in CONFIGURED}
         return _form(
-            request, DestinationForm(found.kind, initial=initial, is_new=False), found.kind, found
+            request, DestinationForm(dest.kind, initial=initial, is_new=False), dest.kind, dest
         )
-    form = DestinationForm(found.kind, request.POST, is_new=False)
+    form = DestinationForm(dest.kind, request.POST, is_new=False)
     if not form.is_valid():
-        return _form(request, form, found.kind, found)
+        return _form(request, form, dest.kind, dest)
     try:
         changed = change_destination(pk, form.cleaned_data, by=request.user)
     except StreamingRefused as error:
-        return _form(request, _with_error(form, error), found.kind, found)
-    messages.success(request, f"The {changed} is set up anew.")
+        return _form(request, _with_error(form, error), dest.kind, dest)
+    messages.success(request, f"Updated {changed}.")
     return redirect("audit:destination", pk=pk)
 
 
@@ -137,9 +144,9 @@ def change(request: HttpRequest, pk: int) -> HttpResponse:
 def pause(request: HttpRequest, pk: int) -> HttpResponse:
     """``/audit/destinations/<pk>/pause/``."""
     form = PauseForm(request.POST)
-    why = form.cleaned_data["why"] if form.is_valid() else ""
+    reason = form.cleaned_data["why"] if form.is_valid() else ""
     return _do(
-        request, pk, lambda: pause_destination(pk, why=why, by=request.user), "It is paused."
+        request, pk, lambda: pause_destination(pk, why=reason, by=request.user), "Streaming paused."
     )
 
 
@@ -147,7 +154,7 @@ def pause(request: HttpRequest, pk: int) -> HttpResponse:
 @login_required
 def resume(request: HttpRequest, pk: int) -> HttpResponse:
     """``/audit/destinations/<pk>/resume/``."""
-    return _do(request, pk, lambda: resume_destination(pk, by=request.user), "It goes on.")
+    return _do(request, pk, lambda: resume_destination(pk, by=request.user), "Streaming resumed.")
 
 
 @require_POST
@@ -160,7 +167,7 @@ def replay(request: HttpRequest, pk: int) -> HttpResponse:
         request,
         pk,
         lambda: replay_destination(pk, from_index=index, by=request.user),
-        f"The log is sent there again from entry {index} on.",
+        f"Replaying the audit log from entry {index}.",
     )
 
 
@@ -172,20 +179,20 @@ def test(request: HttpRequest, pk: int) -> HttpResponse:
         request,
         pk,
         lambda: ask_for_test(pk, by=request.user),
-        "A test record is sent; what comes of it stands below in a moment.",
+        "Test event queued. The result will appear below.",
     )
 
 
 @require_POST
 @login_required
 def again(request: HttpRequest, pk: int) -> HttpResponse:
-    """``/audit/destinations/<pk>/again/``: one dead letter, or all."""
+    """``/audit/destinations/<pk>/again/``: retry one or all undelivered events."""
     indexes = _named(LetterForm(request.POST))
     return _do(
         request,
         pk,
         lambda: send_again(pk, indexes=indexes, by=request.user),
-        "The refused entries are sent again.",
+        "Undelivered events queued for retry.",
     )
 
 
@@ -193,24 +200,22 @@ def again(request: HttpRequest, pk: int) -> HttpResponse:
 @require_http_methods(["GET", "HEAD", "POST"])
 @login_required
 def dismiss(request: HttpRequest, pk: int) -> HttpResponse:
-    """``/audit/destinations/<pk>/dismiss/``: one dead letter, or all; asks why."""
+    """``/audit/destinations/<pk>/dismiss/``: dismiss one or all undelivered events, with a reason."""
     _ensure_may_change(request)
-    found = _visible(request, pk)
+    dest = _visible(request, pk)
     if request.method != "POST":
-        return _ask_why(request, found, DismissForm(initial={"index": request.GET.get("index")}))
+        return _ask_why(request, dest, DismissForm(initial={"index": request.GET.get("index")}))
     form = DismissForm(request.POST)
     if not form.is_valid():
-        return _ask_why(request, found, form)
+        return _ask_why(request, dest, form)
     try:
         count = dismiss_letters(
             pk, indexes=_named(form), why=form.cleaned_data["why"], by=request.user
         )
     except StreamingRefused as error:
-        return _ask_why(request, found, _with_error(form, error))
-    noun = "entry" if count == 1 else "entries"
-    messages.success(
-        request, f"The {found} does without {count} {noun}. The log says who decided that."
-    )
+        return _ask_why(request, dest, _with_error(form, error))
+    noun = "event" if count == 1 else "events"
+    messages.success(request, f"Dismissed {count} undelivered {noun} for {dest}.")
     return redirect("audit:destination", pk=pk)
 
 
@@ -218,24 +223,26 @@ def dismiss(request: HttpRequest, pk: int) -> HttpResponse:
 @login_required
 def remove(request: HttpRequest, pk: int) -> HttpResponse:
     """``/audit/destinations/<pk>/remove/``."""
-    found = _visible(request, pk)
-    answer = _do(
-        request, pk, lambda: remove_destination(pk, by=request.user), f"The {found} is removed."
+    dest = _visible(request, pk)
+    response = _do(request, pk, lambda: remove_destination(pk, by=request.user), f"Removed {dest}.")
+    return (
+        response if Destination.objects.filter(pk=pk).exists() else redirect("audit:destinations")
     )
-    return answer if Destination.objects.filter(pk=pk).exists() else redirect("audit:destinations")
 
 
-def _do(request: HttpRequest, pk: int, deed: Callable[[], Any], done: str) -> HttpResponse:
-    """Do one thing to a destination and show it; what is refused is said there."""
-    found = _visible(request, pk)
+def _do(
+    request: HttpRequest, pk: int, action: Callable[[], Any], success_message: str
+) -> HttpResponse:
+    """Run an action and return to the destination's page with a success or error message."""
+    dest = _visible(request, pk)
     try:
-        deed()
+        action()
     except StreamingNotAllowed as error:
         raise PermissionDenied(error.sentence) from error
     except StreamingRefused as error:
         messages.error(request, error.sentence)
-        return _shown(request, found, status=HTTPStatus.UNPROCESSABLE_ENTITY)
-    messages.success(request, done)
+        return _shown(request, dest, status=HTTPStatus.UNPROCESSABLE_ENTITY)
+    messages.success(request, success_message)
     return redirect("audit:destination", pk=pk)
 
 
@@ -254,31 +261,31 @@ def _ensure_may_change(request: HttpRequest) -> None:
 
 def _visible(request: HttpRequest, pk: int) -> Destination:
     _ensure_may_look(request)
-    found = Destination.objects.filter(pk=pk).first() if pk <= LARGEST else None
-    if found is None:
+    dest = Destination.objects.filter(pk=pk).first() if pk <= LARGEST else None
+    if dest is None:
         raise Http404
-    return found
+    return dest
 
 
 def _named(form: LetterForm) -> list[int] | None:
-    """Return the entry that is named; none is all of them, and what is no number names nothing."""
+    """Return the selected index as a list. None means all, and an invalid index selects nothing."""
     if not form.is_valid() and "index" in form.errors:
         return []
     index = form.cleaned_data["index"]
     return None if index is None else [index]
 
 
-def _ask_why(request: HttpRequest, found: Destination, form: DismissForm) -> HttpResponse:
+def _ask_why(request: HttpRequest, dest: Destination, form: DismissForm) -> HttpResponse:
     index = form["index"].value()
-    letters = found.dead_letters.open().filter(again_at=None)
-    named = _named(LetterForm({"index": index}))
-    if named is not None:
-        letters = letters.filter(index__in=named)
+    dead_letters = dest.dead_letters.open().filter(again_at=None)
+    indexes = _named(LetterForm({"index": index}))
+    if indexes is not None:
+        dead_letters = dead_letters.filter(index__in=indexes)
     context = {
-        "destination": found,
+        "destination": dest,
         "form": form,
-        "letters": list(letters[:LETTERS_SHOWN]),
-        "count": letters.count(),
+        "letters": list(dead_letters[:LETTERS_SHOWN]),
+        "count": dead_letters.count(),
     }
     status = HTTPStatus.UNPROCESSABLE_ENTITY if form.errors else HTTPStatus.OK
     return render(request, "audit/streaming/dismiss.html", context, status=status)
@@ -290,29 +297,27 @@ def _with_error(form: F, error: StreamingRefused) -> F:
 
 
 def _form(
-    request: HttpRequest, form: Form, kind: str, found: Destination | None = None
+    request: HttpRequest, form: Form, kind: str, dest: Destination | None = None
 ) -> HttpResponse:
     status = HTTPStatus.UNPROCESSABLE_ENTITY if form.errors else HTTPStatus.OK
-    context = {"form": form, "kind": DestinationKind(kind), "destination": found}
+    context = {"form": form, "kind": DestinationKind(kind), "destination": dest}
     return render(request, "audit/streaming/set_up.html", context, status=status)
 
 
-def _shown(
-    request: HttpRequest, found: Destination, *, status: int = HTTPStatus.OK
-) -> HttpResponse:
-    context = _context(request, found)
+def _shown(request: HttpRequest, dest: Destination, *, status: int = HTTPStatus.OK) -> HttpResponse:
+    context = _context(request, dest)
     return render(request, "audit/streaming/destination.html", context, status=status)
 
 
-def _context(request: HttpRequest, found: Destination) -> dict[str, Any]:
-    behind = lags([found]).get(found.pk, Lag())
-    letters = list(found.dead_letters.open()[:LETTERS_SHOWN])
+def _context(request: HttpRequest, dest: Destination) -> dict[str, Any]:
+    lag = lags([dest]).get(dest.pk, Lag())
+    dead_letters = list(dest.dead_letters.open()[:LETTERS_SHOWN])
     return {
-        "destination": found,
-        "lag": behind,
-        "standing": health_of(found, behind),
-        "letters": letters,
+        "destination": dest,
+        "lag": lag,
+        "standing": health_of(dest, lag),
+        "letters": dead_letters,
         "may_change": may_stream(request.user),
         "pause_form": PauseForm(),
-        "replay_form": ReplayForm(reached=found.next_index),
+        "replay_form": ReplayForm(reached=dest.next_index),
     }

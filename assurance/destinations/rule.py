@@ -1,4 +1,4 @@
-"""Who decides where the log is sent."""
+"""Permission checks for managing streaming destinations."""
 
 from django.contrib.auth.models import AnonymousUser
 
@@ -8,17 +8,16 @@ from catalog.permissions import administers
 
 
 def may_stream(user: User | AnonymousUser) -> bool:
-    """Return whether the account may decide where the log is sent."""
     return isinstance(user, User) and administers(user)
 
 
 def ensure_may_stream(user: User | AnonymousUser) -> None:
-    """Let the call go on, or refuse it.
+    """Check that the user can manage streaming destinations.
 
     Raises:
-        StreamingNotAllowed: the account does not administer the portal.
+        StreamingNotAllowed: The user is not an administrator.
     """
     if not may_stream(user):
         raise StreamingNotAllowed(
-            "Where the whole audit log is sent, administrators of the portal decide. You may read it."
+            "Only Gatehouse administrators can manage streaming destinations."
         )

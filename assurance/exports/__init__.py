@@ -1,1 +1,1 @@
-"""The log as one file: JSON lines or a table, streamed out of the database at the rate of ``COPY``."""
+"""Streaming export of the audit log as JSON Lines or CSV."""

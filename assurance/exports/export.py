@@ -1,4 +1,4 @@
-"""An export of the log, whatever its lines come from: recorded before its first byte and after its last."""
+"""A streamed audit log export that records an event at its start and at its end."""
 
 import hashlib
 from collections.abc import Iterator, Mapping
@@ -14,19 +14,19 @@ from audit.record import Actor, record
 from audit.the_log import TheLog
 
 Lines = Iterator[tuple[int, bytes]]
-"""Pieces of the file, each with the number of events in it."""
+"""Chunks of the file, each with the number of events it contains."""
 
 _NOTHING: Final[Mapping[str, str]] = {}
 
 
 @dataclass(kw_only=True)
 class Export:
-    """One file on its way out; iterate over it once.
+    """An export in progress. It can be iterated only once.
 
     Attributes:
-        begun: id of the event that says that it was asked for.
-        size: bytes that have left.
-        digest: of these bytes.
+        begun: The ID of the audit event that recorded the start.
+        size: The number of bytes sent so far.
+        digest: The running SHA-256 of those bytes.
     """
 
     lines: Lines
@@ -41,16 +41,15 @@ class Export:
 
     @property
     def file_name(self) -> str:
-        """What a browser calls the file."""
         return f"audit-log-{self.begun}.{self.kind}"
 
     def __iter__(self) -> Iterator[bytes]:
-        """Yield the bytes, then record how many events they were and their hash."""
-        for rows, piece in self.lines:
+        """Yield the chunks, then record the event count and the file's hash."""
+        for rows, chunk in self.lines:
             self.rows += rows
-            self.size += len(piece)
-            self.digest.update(piece)
-            yield piece
+            self.size += len(chunk)
+            self.digest.update(chunk)
+            yield chunk
         with coming_from(self.origin), transaction.atomic(durable=True):
             record(
                 ExportEvent.FINISHED,
@@ -71,21 +70,20 @@ def begin(
     kind: str,
     by: Actor,
     private: Mapping[str, str] = _NOTHING,
-    **said: Any,
+    **facts: Any,
 ) -> Export:
-    """Record that the export was asked for, and return it.
+    """Record the start of an export and return it.
 
     Args:
-        lines: read lazily: nothing may have left before the event is there.
-        event: the one that says it.
-        of: the log, or a project's part of it.
-        kind: of the file; also the ending of its name.
-        by: who takes it away.
-        private: words of a search, kept apart from the entry.
-        said: what else the event says.
+        lines: A lazy iterator, so that no data leaves before the event is recorded.
+        event: The event type to record.
+        of: The whole log or one project's part of it.
+        kind: The file format, also used as the extension.
+        private: Search text, stored outside the log entry.
+        facts: Additional event data.
     """
     with transaction.atomic(durable=True):
-        receipt = record(event, subject=of, by=by, private=private, format=kind, **said)
+        receipt = record(event, subject=of, by=by, private=private, format=kind, **facts)
     return Export(
         lines=lines, of=of, kind=kind, by=by, begun=receipt.event_id, origin=current_origin()
     )

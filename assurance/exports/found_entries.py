@@ -1,4 +1,4 @@
-"""Export what a filter finds, with names and sentences."""
+"""Export the events that match a filter, with names and descriptions."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -14,25 +14,24 @@ from audit.the_log import TheLog
 from catalog.log_readers import Reach
 
 
-def export_found(wanted: Mapping[str, Any], reach: Reach, kind: Format, *, by: Any) -> Export:
-    """Return the export, begun; its bytes are to be streamed.
+def export_found(
+    filters: Mapping[str, Any], reach: Reach, file_format: Format, *, by: Any
+) -> Export:
+    """Start an export of the matching events that the user can read.
 
     Args:
-        wanted: ``EventFilter``'s.
-        reach: the reader's; nothing else is exported.
-        kind: of the file.
-        by: an account.
+        filters: The cleaned data of the audit log filter form.
     """
-    words = {"words": wanted["text"]} if wanted.get("text") else {}
-    asked = asked_of(wanted)
+    search_text = {"words": filters["text"]} if filters.get("text") else {}
+    criteria = asked_of(filters)
     newest = Event.objects.order_by("-pk").values_list("pk", flat=True).first() or 0
     return begin(
-        lines_of(found_within(reach, wanted), kind, newest),
+        lines_of(found_within(reach, filters), file_format, newest),
         ExportEvent.BEGUN,
-        of=replace(TheLog(), audit_project=wanted.get("project") or None),
-        kind=kind.name,
+        of=replace(TheLog(), audit_project=filters.get("project") or None),
+        kind=file_format.name,
         by=by,
-        private=words,
-        scope=in_words(asked, has_words=bool(words)),
-        asked=asked,
+        private=search_text,
+        scope=in_words(criteria, has_words=bool(search_text)),
+        asked=criteria,
     )

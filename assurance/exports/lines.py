@@ -1,4 +1,4 @@
-"""The lines of an export."""
+"""CSV and JSON Lines formatting for filtered exports."""
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
@@ -16,7 +16,7 @@ from audit.sentences import with_sentences
 from audit.times import in_utc
 
 BATCH: Final = 500
-"""Events in memory at a time."""
+"""The number of events in memory at a time."""
 
 COLUMNS: Final = (
     "index", "id", "uid", "recorded_at", "type", "outcome", "actor", "actor_name", "project", "stream",
@@ -26,13 +26,12 @@ COLUMNS: Final = (
 
 @dataclass(frozen=True)
 class Format:
-    """A kind of file.
+    """An export file format.
 
     Attributes:
-        name: also the ending of the file's name.
-        content_type: of the answer.
-        head: what stands before the lines.
-        line: makes the line of an event.
+        name: The format's name, also used as the file extension.
+        head: The header bytes.
+        line: Formats one event.
     """
 
     name: str
@@ -41,26 +40,24 @@ class Format:
     line: Callable[[Any], bytes]
 
 
-def lines_of(found: Found, kind: Format, newest: int) -> Iterator[tuple[int, bytes]]:
-    """Yield the file's head, then the number of events and their lines, batch after batch, oldest first.
+def lines_of(matches: Found, file_format: Format, newest: int) -> Iterator[tuple[int, bytes]]:
+    """Yield the header, then (event count, lines) for each batch, oldest first.
 
     Args:
-        found: what is exported.
-        kind: of the file.
-        newest: the id of the last event; what is recorded meanwhile is left for the next export.
+        newest: The ID of the last event to include. Later events are left out.
     """
-    parts = [part.defer(None).defer("body").filter(pk__lte=newest) for part in found.parts]
+    parts = [part.defer(None).defer("body").filter(pk__lte=newest) for part in matches.parts]
     start: int | None = None
-    yield 0, kind.head
+    yield 0, file_format.head
     while batch := next_of(parts, start, rising=True, most=BATCH):
         start = batch[-1].pk
-        listed = with_sentences(batch)
-        with_sealing(listed)
-        yield len(listed), b"".join(map(kind.line, listed))
+        events = with_sentences(batch)
+        with_sealing(events)
+        yield len(events), b"".join(map(file_format.line, events))
 
 
 def values_of(event: Any) -> list[Any]:
-    """Return an event's cells, in the order of ``COLUMNS``; it has its sentence and badge."""
+    """Return the CSV cells of an event annotated with its description and seal status."""
     facts = event.facts
     return [
         event.sealing.index, event.pk, event.uid, event.recorded_at, event.type,
@@ -75,8 +72,8 @@ def _csv_line(event: Event) -> bytes:
 
 
 def _json_line(event: Any) -> bytes:
-    """Return the entry byte for byte, and beside it what is not in it."""
-    beside = {
+    """Return the exact entry bytes together with metadata that is not part of the entry."""
+    metadata = {
         "index": event.sealing.index,
         "leaf_hash": bytes(event.leaf_hash).hex(),
         "seal": str(event.sealing.seal),
@@ -84,11 +81,11 @@ def _json_line(event: Any) -> bytes:
         "actor_name": event.actor_name,
         "sentence": event.sentence,
     }
-    return b'{"entry":' + bytes(event.entry) + b"," + orjson.dumps(beside)[1:] + b"\n"
+    return b'{"entry":' + bytes(event.entry) + b"," + orjson.dumps(metadata)[1:] + b"\n"
 
 
 def _formats(formats: Iterable[Format]) -> dict[str, Format]:
-    return {each.name: each for each in formats}
+    return {file_format.name: file_format for file_format in formats}
 
 
 FORMATS: Final = _formats(

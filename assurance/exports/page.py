@@ -1,4 +1,4 @@
-"""The filtered log as a file."""
+"""The download view for the filtered audit log."""
 
 from http import HTTPStatus
 
@@ -16,25 +16,25 @@ from catalog.log_readers import reach_of
 @require_POST
 @login_required
 def export(request: HttpRequest) -> HttpResponseBase:
-    """``/audit/export/?<filter>``: what the filter finds, streamed. Taking it away is an event."""
+    """``/audit/export/?<filter>``: stream the matching events. The export is audited."""
     reach = reach_of(request.user)
-    kind = FORMATS.get(request.POST.get("format", ""))
+    file_format = FORMATS.get(request.POST.get("format", ""))
     if not (reach.whole or reach.projects):
         raise Http404
-    asked = EventFilter(reach, request.GET)
-    if kind is None or not asked.is_valid():
-        sentence = "The filter or the format makes no sense; begin from the page of the log."
+    form = EventFilter(reach, request.GET)
+    if file_format is None or not form.is_valid():
+        message = "Invalid filter or format. Start the export from the audit log page."
         return HttpResponse(
-            sentence,
+            message,
             content_type="text/plain; charset=utf-8",
             status=HTTPStatus.UNPROCESSABLE_ENTITY,
         )
-    begun = export_found(asked.cleaned_data, reach, kind, by=request.user)
+    download = export_found(form.cleaned_data, reach, file_format, by=request.user)
     return StreamingHttpResponse(
-        iter(begun),
-        content_type=kind.content_type,
+        iter(download),
+        content_type=file_format.content_type,
         headers={
-            "Content-Disposition": f'attachment; filename="{begun.file_name}"',
+            "Content-Disposition": f'attachment; filename="{download.file_name}"',
             "Cache-Control": "no-store",
             "X-Accel-Buffering": "no",
         },

@@ -1,4 +1,4 @@
-"""Export the log, or the part of it that somebody may read."""
+"""Bulk export of the audit log, limited to the part that the user can read."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -18,28 +18,26 @@ from audit.times import in_utc
 from catalog.log_readers import Reach, reach_of
 
 _LEAVES: Final = 5000
-"""Of one statement."""
+"""Leaves per query."""
 
 
 class Format(StrEnum):
-    """How the entries are written."""
-
     JSON_LINES = "jsonl"
-    """Each entry byte for byte, with its place in the log and its leaf hash."""
+    """Each entry's exact bytes, with its index and leaf hash."""
     TABLE = "csv"
-    """RFC 4180, guarded against formulas."""
+    """RFC 4180, with spreadsheet formulas escaped."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Wanted:
-    """What is asked for.
+    """The format and filters of a bulk export.
 
     Attributes:
-        project: slug of the only project; None is everything that the account may read.
-        type: of the only events.
-        since: beginning of the time, included.
-        until: its end, not included.
-        after: the leaf index of the last entry that one has.
+        project: A project slug, or None for everything that the user can read.
+        type: An event type, or None for all.
+        since: The start of the period, inclusive.
+        until: The end of the period, exclusive.
+        after: Export only entries after this leaf index.
     """
 
     format: Format = Format.JSON_LINES
@@ -50,30 +48,29 @@ class Wanted:
     after: int = -1
 
 
-def export(wanted: Wanted, *, by: Any) -> Export:
-    """Return the lines of all sealed entries that are asked for, in the order of the log, in pieces.
+def export(options: Wanted, *, by: Any) -> Export:
+    """Start an export of the matching sealed entries, in log order.
 
-    All pieces are of one snapshot, which two connections read; the memory that they take does not grow with
-    the log.
+    Two connections read from one snapshot. Memory use does not grow with the log.
 
     Raises:
-        PackNotAllowed: the account may not read them.
+        PackNotAllowed: The user cannot read the entries.
     """
-    projects = _projects(wanted.project, reach_of(by))
+    projects = _projects(options.project, reach_of(by))
     size = Tree.objects.values_list("size", flat=True).get()
     return begin(
-        _pieces(wanted, projects, size),
+        _pieces(options, projects, size),
         AuditEvent.EXPORTED,
-        of=TheLog(wanted.project),
-        kind=str(wanted.format),
+        of=TheLog(options.project),
+        kind=str(options.format),
         by=by,
         size=size,
         asked={
-            "project": wanted.project,
-            "type": wanted.type,
-            "since": wanted.since and in_utc(wanted.since),
-            "until": wanted.until and in_utc(wanted.until),
-            "after": wanted.after,
+            "project": options.project,
+            "type": options.type,
+            "since": options.since and in_utc(options.since),
+            "until": options.until and in_utc(options.until),
+            "after": options.after,
         },
     )
 
@@ -86,52 +83,52 @@ def _projects(project: str | None, reach: Reach) -> list[str] | None:
     if project is None and reach.projects:
         return list(reach.projects)
     raise PackNotAllowed(
-        "You may not read that part of the audit log. A role that reads it in the project "
-        "would allow it; the project's administrators give roles."
+        "You do not have permission to read that part of the audit log. Ask a project "
+        "administrator for a role that includes it."
     )
 
 
-def _pieces(wanted: Wanted, projects: list[str] | None, size: int) -> Lines:
-    if wanted.format == Format.TABLE:
+def _pieces(options: Wanted, projects: list[str] | None, size: int) -> Lines:
+    if options.format == Format.TABLE:
         yield 0, (",".join(COLUMNS) + "\r\n").encode()
-    for rows in filter(None, _ranges(wanted, projects, size)):
-        yield len(rows), _piece(wanted.format, rows)
+    for rows in filter(None, _ranges(options, projects, size)):
+        yield len(rows), _piece(options.format, rows)
 
 
-def _ranges(wanted: Wanted, projects: list[str] | None, size: int) -> Iterator[list[bytes]]:
-    """Yield the rows of each range of leaves, while PostgreSQL writes those of the next two."""
-    with snapshot() as one, snapshot(one) as other:
-        for reader in (one, other):
+def _ranges(options: Wanted, projects: list[str] | None, size: int) -> Iterator[list[bytes]]:
+    """Yield the rows of each leaf range while PostgreSQL prepares the next two."""
+    with snapshot() as primary, snapshot(primary) as secondary:
+        for reader in (primary, secondary):
             reader.connection.execute(PREPARE)
-        turns = cycle((one, other))
-        for first, reader in zip(range(wanted.after + 1, size, _LEAVES), turns, strict=False):
+        readers = cycle((primary, secondary))
+        for first, reader in zip(range(options.after + 1, size, _LEAVES), readers, strict=False):
             rows = reader.copied()
-            _ask(reader, wanted, projects, range(first, min(first + _LEAVES, size)))
+            _ask(reader, options, projects, range(first, min(first + _LEAVES, size)))
             yield rows
-        yield next(turns).copied()
-        yield next(turns).copied()
+        yield next(readers).copied()
+        yield next(readers).copied()
 
 
-def _ask(reader: Snapshot, wanted: Wanted, projects: list[str] | None, leaves: range) -> None:
+def _ask(reader: Snapshot, options: Wanted, projects: list[str] | None, leaves: range) -> None:
     parameters = {
         "first": leaves.start,
         "last": leaves.stop,
         "projects": projects,
-        "type": wanted.type,
-        "since": wanted.since,
-        "until": wanted.until,
+        "type": options.type,
+        "since": options.since,
+        "until": options.until,
     }
     [(lowest, highest)] = reader.all(BOUNDS, parameters)
     if lowest is not None:
-        statement = TABLE if wanted.format == Format.TABLE else JSON_LINES
-        reader.ask_for_copy(statement, {**parameters, "lowest": lowest, "highest": highest})
+        sql = TABLE if options.format == Format.TABLE else JSON_LINES
+        reader.ask_for_copy(sql, {**parameters, "lowest": lowest, "highest": highest})
 
 
-def _piece(form: Format, rows: Sequence[bytes]) -> bytes:
-    piece = b"".join(rows)
-    if form == Format.JSON_LINES:
-        return piece
-    # RFC 4180's line ends; one within a cell stays as it is.
-    if piece.count(b"\n") == len(rows):
-        return piece.replace(b"\n", b"\r\n")
+def _piece(file_format: Format, rows: Sequence[bytes]) -> bytes:
+    chunk = b"".join(rows)
+    if file_format == Format.JSON_LINES:
+        return chunk
+    # Use RFC 4180 line endings, but leave line breaks inside cells unchanged.
+    if chunk.count(b"\n") == len(rows):
+        return chunk.replace(b"\n", b"\r\n")
     return b"".join(row[:-1] + b"\r\n" for row in rows)

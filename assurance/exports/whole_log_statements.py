@@ -1,11 +1,11 @@
-"""What PostgreSQL writes: each line is finished when it leaves the database."""
+"""SQL for bulk exports. PostgreSQL formats each line completely."""
 
 import re
 from typing import Final
 
 from assurance.packs.csv_text import BLANKS, FORMULAS
 
-# Canonical JSON escapes control characters, so none of these two is ever inside a line.
+# Canonical JSON escapes control characters, so neither of these can occur in a line.
 _AS_IT_IS: Final = r"FORMAT csv, DELIMITER E'\x02', QUOTE E'\x01'"
 _AS_CSV: Final = "FORMAT csv"
 
@@ -16,7 +16,8 @@ _LINE: Final = """
 _CELLS: Final = {
     "leaf_index": "l.idx",
     "event": "e.uid",
-    # As the entry says it: {"at":"2026-11-20T12:00:00.123456Z", … Writing it anew takes four times as long.
+    # Slice the time out of {"at":"2026-11-20T12:00:00.123456Z", … Formatting it takes four times as
+    # long.
     "at": "encode(substring(e.entry FROM 8 FOR 27), 'escape')",
     "stream": "e.stream",
     "number": "e.stream_seq",
@@ -34,24 +35,24 @@ _CELLS: Final = {
 }
 COLUMNS: Final = tuple(_CELLS)
 _MADE_HERE: Final = frozenset({"leaf_index", "event", "at", "number", "leaf_hash"})
-"""Numbers, times and hashes: nobody can have written a formula there."""
+"""Numbers, timestamps and hashes, which cannot contain a formula."""
 
 _MARK: Final = "'"
 _LETTERS: Final = (ord("A"), ord("~"))
-"""Nothing suspect stands between them: most cells need one look."""
+"""No formula starts with a character in this range, so most cells need only one comparison."""
 _DECIDED: Final = ", ".join(str(ord(character)) for character in f"{FORMULAS}\t\r\n")
 _DEPENDS: Final = ", ".join(str(ord(character)) for character in f"{_MARK} \u00a0")
 _FORMULA: Final = rf"^'*([{BLANKS}]*[{re.escape(FORMULAS)}]|[\t\r\n])".replace("'", "''")
 
 PREPARE: Final = "SET LOCAL enable_nestloop = off; SET LOCAL enable_indexscan = off"
-"""Neighbours among leaves are neighbours among events: one run over their pages instead of 5,000 look-ups."""
+"""Adjacent leaves have adjacent events, so one scan is faster than 5,000 index lookups."""
 
 BOUNDS: Final = """
 SELECT min(event_id), max(event_id) FROM audit_leaf WHERE idx >= %(first)s AND idx < %(last)s
 """
-"""Between which ids the events of a range of leaves are; nothing for no leaves."""
+"""The lowest and highest event ID in a range of leaves. NULL if the range is empty."""
 
-# A range of leaves at a time: putting them in order takes little memory, and so does what comes back.
+# Export one range of leaves at a time to bound the memory for sorting and for the result.
 _OF_A_RANGE: Final = """
     FROM audit_leaf l JOIN audit_event e ON e.id = l.event_id
     WHERE l.idx >= %(first)s AND l.idx < %(last)s AND e.id BETWEEN %(lowest)s AND %(highest)s
@@ -64,7 +65,7 @@ _OF_A_RANGE: Final = """
 
 
 def _guarded(name: str) -> str:
-    """Return the cell as ``assurance.packs.csv_text`` writes it: no spreadsheet takes it for a formula."""
+    """Return SQL that escapes formulas in a cell the same way as ``assurance.packs.csv_text``."""
     if name in _MADE_HERE:
         return name
     first, last = _LETTERS
@@ -79,7 +80,7 @@ _NAMED: Final = ", ".join(f"{value} AS {name}" for name, value in _CELLS.items()
 _GUARDED: Final = ", ".join(map(_guarded, COLUMNS))
 
 JSON_LINES: Final = f"COPY (SELECT {_LINE} {_OF_A_RANGE}) TO STDOUT ({_AS_IT_IS})"
-# With its offset the inner query stays one, and each cell is read out of the facts once.
+# OFFSET 0 stops PostgreSQL from inlining the subquery, so each cell is extracted only once.
 TABLE: Final = (
     f"COPY (SELECT {_GUARDED} FROM (SELECT {_NAMED} {_OF_A_RANGE} OFFSET 0) AS cell)"  # noqa: S608 -- constants
     f" TO STDOUT ({_AS_CSV})"

@@ -1,1 +1,1 @@
-"""The pages of the log: filter, search, one event with its proof."""
+"""Audit log pages: filtering, search, event details and proofs."""

@@ -1,4 +1,4 @@
-"""What an event changed, before and after, as its entry says it."""
+"""Before-and-after values extracted from an audit event."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -8,22 +8,19 @@ from audit.parts import part_of
 
 _DRAWN: Final = frozenset({"changed", "before", "after"})
 _BEFORE_OF: Final = {
-    "releases.policy_activated": ("policy in force", "policy"),
-    "catalog.portal_permissions_changed": ("portal permission", "after"),
+    "releases.policy_activated": ("active policy", "policy"),
+    "catalog.portal_permissions_changed": ("global permission", "after"),
 }
-"""By the kind of event: what ``before`` is about, and which fact says what came instead."""
+"""By event type: the label for ``before``, and the data key that has the new value."""
 
 
 @dataclass(frozen=True)
 class Difference:
-    """One thing that changed; a row of the component that compares.
+    """One row of a before-and-after comparison.
 
     Attributes:
-        name: what.
         change: ``added``, ``removed``, ``changed`` or ``unchanged``.
-        old: before, as text.
-        new: after.
-        is_digest: whether the two are digests.
+        is_digest: Whether both values are digests.
     """
 
     name: str
@@ -34,26 +31,26 @@ class Difference:
 
 
 def differences_of(facts: Mapping[str, Any]) -> list[Difference]:
-    """Return what the entry's body says was changed; nothing if it says no such thing."""
+    """Return the changes that an event records, if any."""
     data = part_of(facts, "data")
-    found = list(_fields(data.get("changed")))
+    differences = list(_fields(data.get("changed")))
     if "before" in data or "after" in data or _kind(facts) in _BEFORE_OF:
         name, new = _BEFORE_OF.get(_kind(facts), ("state", "after"))
         before, after = data.get("before"), data.get(new)
         if name == "state":
             before, after = _state(before), _state(after)
-        found += _sides(name, before, after)
-    return found
+        differences += _sides(name, before, after)
+    return differences
 
 
 def other_facts(facts: Mapping[str, Any]) -> list[tuple[str, str]]:
-    """Return the rest of what the entry says, by name, in words."""
+    """Return the event's remaining data as (label, text) pairs."""
     data = part_of(facts, "data")
-    drawn = _DRAWN | {_BEFORE_OF.get(_kind(facts), ("", "after"))[1]}
+    diff_keys = _DRAWN | {_BEFORE_OF.get(_kind(facts), ("", "after"))[1]}
     return [
         (name.replace("_", " ").capitalize(), _text(value))
         for name, value in data.items()
-        if name not in drawn and value not in (None, "", [], {})
+        if name not in diff_keys and value not in (None, "", [], {})
     ]
 
 
@@ -74,9 +71,9 @@ def _fields(changed: Any) -> Iterator[Difference]:
 
 
 def _sides(name: str, old: Any, new: Any) -> Iterator[Difference]:
-    """Yield one row; of two lists, one for each member that is in either."""
+    """Yield one row, or one row per item if both values are lists."""
     if isinstance(old, list) and isinstance(new, list):
-        for member in [*old, *(one for one in new if one not in old)]:
+        for member in [*old, *(item for item in new if item not in old)]:
             before = _text(member) if member in old else ""
             yield _row(name, before, _text(member) if member in new else "")
         return
@@ -101,5 +98,5 @@ def _text(value: Any) -> str:
     if isinstance(value, list):
         return ", ".join(map(_text, value))
     if isinstance(value, Mapping):
-        return ", ".join(f"{name.replace('_', ' ')} {_text(one)}" for name, one in value.items())
+        return ", ".join(f"{name.replace('_', ' ')} {_text(item)}" for name, item in value.items())
     return str(value)

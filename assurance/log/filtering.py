@@ -1,4 +1,4 @@
-"""The events that a filter asks for."""
+"""Apply the audit log filter form to the event queryset."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -11,38 +11,33 @@ from audit.sealing import Seal, with_seal
 from catalog.log_readers import Reach
 
 
-def events_within(reach: Reach, wanted: Mapping[str, Any]) -> EventQuerySet:
-    """Return what the filter asks for, but for its words, and the reader may read.
-
-    Args:
-        reach: the reader's.
-        wanted: ``EventFilter``'s.
-    """
+def events_within(reach: Reach, filters: Mapping[str, Any]) -> EventQuerySet:
+    """Return the readable events that match the cleaned filters, ignoring the search text."""
     events = Event.objects.defer("entry", "leaf_hash", "body")
     columns = {
-        "project": wanted.get("project"),
-        "type": wanted.get("type"),
-        "actor": wanted.get("person"),
-        "stream": wanted.get("stream"),
-        "facts__source__token": wanted.get("token"),
-        "facts__outcome": wanted.get("outcome"),
-        "recorded_at__gte": wanted.get("since"),
-        "recorded_at__lt": wanted.get("until"),
+        "project": filters.get("project"),
+        "type": filters.get("type"),
+        "actor": filters.get("person"),
+        "stream": filters.get("stream"),
+        "facts__source__token": filters.get("token"),
+        "facts__outcome": filters.get("outcome"),
+        "recorded_at__gte": filters.get("since"),
+        "recorded_at__lt": filters.get("until"),
     }
-    if wanted.get("environment"):
-        of_it = streams_of_environment(wanted["environment"], wanted.get("project") or None)
-        columns["stream__in"] = of_it
+    if filters.get("environment"):
+        streams = streams_of_environment(filters["environment"], filters.get("project") or None)
+        columns["stream__in"] = streams
     events = events.filter(**{column: value for column, value in columns.items() if value})
-    if wanted.get("seal"):
-        events = with_seal(events, Seal(wanted["seal"]))
-    if reach.whole or wanted.get("project") in reach.projects:
+    if filters.get("seal"):
+        events = with_seal(events, Seal(filters["seal"]))
+    if reach.whole or filters.get("project") in reach.projects:
         return events
     return events.filter(project__in=reach.projects)
 
 
-def found_within(reach: Reach, wanted: Mapping[str, Any]) -> Found:
-    """Return what the whole filter asks for, its words included."""
-    events = events_within(reach, wanted)
-    if not wanted.get("text"):
+def found_within(reach: Reach, filters: Mapping[str, Any]) -> Found:
+    """Return the readable events that match the filters, including the search text."""
+    events = events_within(reach, filters)
+    if not filters.get("text"):
         return Found([events])
-    return found_by(events, tsquery_of(terms_of(wanted["text"])))
+    return found_by(events, tsquery_of(terms_of(filters["text"])))

@@ -1,4 +1,4 @@
-"""What people ask the log."""
+"""The audit log filter form."""
 
 import re
 from datetime import date, datetime
@@ -22,16 +22,16 @@ _CHANGE_REQUEST: Final = re.compile(r"cr-(\d{1,18})", re.IGNORECASE)
 def _types() -> list[tuple[str, Any]]:
     groups: dict[str, list[tuple[str, str]]] = {}
     for name in sorted(sentence_templates()):
-        app, _, what = name.partition(".")
-        groups.setdefault(app.capitalize(), []).append((name, what.replace("_", " ").capitalize()))
-    return [("", "Everything"), *groups.items()]
+        app, _, action = name.partition(".")
+        groups.setdefault(app.capitalize(), []).append(
+            (name, action.replace("_", " ").capitalize())
+        )
+    return [("", "All event types"), *groups.items()]
 
 
 class EventFilter(forms.Form):
-    """Which events, in which order."""
-
     text = forms.CharField(
-        label="Words",
+        label="Search",
         max_length=200,
         required=False,
         widget=forms.TextInput(
@@ -45,25 +45,25 @@ class EventFilter(forms.Form):
         required=False,
         widget=forms.TextInput(attrs={"placeholder": "production", "autocomplete": "off"}),
     )
-    type = forms.ChoiceField(label="What", required=False, choices=_types)
+    type = forms.ChoiceField(label="Event type", required=False, choices=_types)
     person = forms.CharField(
-        label="Who",
+        label="Actor",
         max_length=150,
         required=False,
         widget=forms.TextInput(attrs={"placeholder": "name", "autocomplete": "off"}),
     )
     stream = forms.CharField(
-        label="About",
+        label="Object",
         max_length=200,
         required=False,
         widget=forms.TextInput(attrs={"placeholder": "CR-12, release/3"}),
     )
     token = forms.IntegerField(
-        label="By the API token",
+        label="API token",
         min_value=1,
         max_value=2**63 - 1,
         required=False,
-        widget=forms.TextInput(attrs={"placeholder": "its number", "inputmode": "numeric"}),
+        widget=forms.TextInput(attrs={"placeholder": "Token ID", "inputmode": "numeric"}),
     )
     outcome = forms.ChoiceField(
         label="Outcome",
@@ -71,7 +71,7 @@ class EventFilter(forms.Form):
         choices=[("", "Any"), *((one, one.capitalize()) for one in OUTCOMES)],
     )
     seal = forms.ChoiceField(
-        label="Seal",
+        label="Integrity status",
         required=False,
         choices=[("", "Any"), *((str(one), one.capitalize()) for one in Seal)],
     )
@@ -80,50 +80,48 @@ class EventFilter(forms.Form):
     order = forms.ChoiceField(
         label="Order",
         required=False,
-        choices=[("", "Newest first"), ("log", "Order of the log")],
+        choices=[("", "Newest first"), ("log", "Oldest first")],
     )
 
     def __init__(self, reach: Reach, *args: Any, **options: Any) -> None:
         super().__init__(*args, **options)
         project = self.fields["project"]
         if isinstance(project, forms.ChoiceField):
-            every = "All" if reach.whole else "All that you may read"
-            project.choices = [("", every), *((slug, slug) for slug in reach.projects)]
+            all_label = "All" if reach.whole else "All that you can read"
+            project.choices = [("", all_label), *((slug, slug) for slug in reach.projects)]
 
     def clean_text(self) -> str:
-        """Return what was typed; it must hold something that can be looked for."""
-        typed: str = self.cleaned_data["text"]
-        if typed and not terms_of(typed):
-            raise forms.ValidationError("Type a word or a number, such as CR-12.")
-        return typed
+        """Require at least one searchable word."""
+        value: str = self.cleaned_data["text"]
+        if value and not terms_of(value):
+            raise forms.ValidationError("Enter a word or number to search for, such as CR-12.")
+        return value
 
     def clean_person(self) -> str:
-        """Return the account's name in the log."""
-        typed: str = self.cleaned_data["person"]
-        if not typed:
+        """Return the pseudonym of the matching account."""
+        value: str = self.cleaned_data["person"]
+        if not value:
             return ""
-        exactly = User.objects.filter(Q(username=typed) | Q(pseudonym=typed))
-        found = [each.pseudonym for each in exactly[:1] or called(typed)[:2]]
-        if not found:
-            raise forms.ValidationError(
-                "There is no account of that user name, and nobody is called so."
-            )
-        if len(found) > 1:
-            raise forms.ValidationError("Several people are called so. Type the user name.")
-        return found[0]
+        exact_matches = User.objects.filter(Q(username=value) | Q(pseudonym=value))
+        pseudonyms = [user.pseudonym for user in exact_matches[:1] or called(value)[:2]]
+        if not pseudonyms:
+            raise forms.ValidationError("No user has that name or username.")
+        if len(pseudonyms) > 1:
+            raise forms.ValidationError("Several users have that name. Enter a username instead.")
+        return pseudonyms[0]
 
     def clean_stream(self) -> str:
-        """Return the stream's name; people write CR-12 for a change request's."""
-        typed: str = self.cleaned_data["stream"]
-        found = _CHANGE_REQUEST.fullmatch(typed)
-        return f"change-request/{int(found[1])}" if found else typed
+        """Return the stream name, accepting ``CR-12`` for a change request."""
+        value: str = self.cleaned_data["stream"]
+        match = _CHANGE_REQUEST.fullmatch(value)
+        return f"change-request/{int(match[1])}" if match else value
 
     def clean_since(self) -> datetime | None:
-        """Return the beginning of that day."""
+        """Return the start of the selected day."""
         day: date | None = self.cleaned_data["since"]
         return begin_of(day) if day else None
 
     def clean_until(self) -> datetime | None:
-        """Return the end of that day."""
+        """Return the end of the selected day."""
         day: date | None = self.cleaned_data["until"]
         return end_of(day) if day else None

@@ -1,4 +1,4 @@
-"""The events that a question finds."""
+"""Full-text search over audit events."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -11,7 +11,7 @@ from audit.doctor.finding import rows
 from audit.models import EventQuerySet
 
 MOST_WAITING: Final = 5000
-"""So many entries that are not in the index yet are looked at one by one, the newest first."""
+"""At most this many unindexed events are scanned directly, newest first."""
 
 _WAITING: Final = """
 SELECT ARRAY(SELECT event_id FROM (
@@ -36,12 +36,12 @@ audit_words_of(audit_event.stream, audit_event.uid, audit_event.leaf_hash, audit
 
 @dataclass(frozen=True)
 class Found:
-    """What a search goes through.
+    """The querysets that make up a search result.
 
     Attributes:
-        parts: events; no event is in two of them.
-        overlooked: whether more entries than can be looked at are not in the index yet.
-        words: how the same is found for a page; None where nobody searched.
+        parts: Disjoint event querysets.
+        overlooked: Whether some unindexed events were skipped because there are too many.
+        words: The full-text search for pagination, or None if there is no search text.
     """
 
     parts: Sequence[EventQuerySet]
@@ -51,42 +51,42 @@ class Found:
 
 @dataclass(frozen=True)
 class Words:
-    """The events that have these words, asked for in two ways that suit a page.
+    """A full-text search with two query strategies for pagination.
 
-    PostgreSQL would go through the log from the page's beginning until it has enough: quick for what is said
-    often, and as slow as the log is long for what is said seldom, or was said long ago.
+    On its own, PostgreSQL scans from the start of the page until it has enough rows. That is fast
+    for common words, but reads the whole log for rare or old ones.
     """
 
     events: EventQuerySet
     tsquery: str
     newest: int
-    """The log's last event when the question was asked."""
+    """The latest event ID when the search started."""
     unindexed: Sequence[EventQuerySet] = ()
 
     def between(self, first: int, last: int) -> list[EventQuerySet]:
-        """Return those of a part of the log, which are looked at one by one."""
-        found = RawSQL(_INDEXED_BETWEEN, [self.tsquery, first, last])  # noqa: S611 -- parameters
-        return [self.events.filter(pk__in=found, pk__range=(first, last)), *self.unindexed]
+        """Return the matches in an ID range by scanning that range."""
+        matching_ids = RawSQL(_INDEXED_BETWEEN, [self.tsquery, first, last])  # noqa: S611 -- parameters
+        return [self.events.filter(pk__in=matching_ids, pk__range=(first, last)), *self.unindexed]
 
     def by_index(self) -> list[EventQuerySet]:
-        """Return all of them; the index is asked for every one at once."""
-        found = RawSQL(_ALL_INDEXED, [self.tsquery])  # noqa: S611 -- a parameter
-        return [self.events.filter(pk__in=found), *self.unindexed]
+        """Return all matches by using the full-text index."""
+        matching_ids = RawSQL(_ALL_INDEXED, [self.tsquery])  # noqa: S611 -- a parameter
+        return [self.events.filter(pk__in=matching_ids), *self.unindexed]
 
 
 def found_by(events: EventQuerySet, tsquery: str) -> Found:
-    """Return those of the events that answer the question; one query, for what is not indexed yet."""
-    [(waiting, newest)] = rows(_WAITING, MOST_WAITING + 1)
+    """Search the events. Runs one query, to find those that are not indexed yet."""
+    [(unindexed_ids, newest)] = rows(_WAITING, MOST_WAITING + 1)
     indexed = RawSQL(_INDEXED, [tsquery])  # noqa: S611 -- a parameter
-    if not waiting:
+    if not unindexed_ids:
         return Found([events.filter(pk__in=indexed)], words=Words(events, tsquery, newest))
-    seen = waiting[:MOST_WAITING]
-    fits = RawSQL(_FITS, [tsquery], output_field=BooleanField())  # noqa: S611 -- a parameter
-    looked_at = events.filter(pk__in=seen).alias(fits=fits).filter(fits=True)
-    # Whoever indexes may have come by between the two: what was waiting is then found among these.
-    others = events.exclude(pk__in=seen)
+    scanned_ids = unindexed_ids[:MOST_WAITING]
+    matches = RawSQL(_FITS, [tsquery], output_field=BooleanField())  # noqa: S611 -- a parameter
+    scanned = events.filter(pk__in=scanned_ids).alias(fits=matches).filter(fits=True)
+    # The indexer may run between the queries. Exclude the scanned events to avoid duplicates.
+    others = events.exclude(pk__in=scanned_ids)
     return Found(
-        [others.filter(pk__in=indexed), looked_at],
-        overlooked=len(waiting) > MOST_WAITING,
-        words=Words(others, tsquery, newest, unindexed=[looked_at]),
+        [others.filter(pk__in=indexed), scanned],
+        overlooked=len(unindexed_ids) > MOST_WAITING,
+        words=Words(others, tsquery, newest, unindexed=[scanned]),
     )

@@ -1,4 +1,4 @@
-"""Whom a word names: entries hold pseudonyms only."""
+"""Resolve search words to pseudonyms, because log entries contain no names."""
 
 import re
 from collections.abc import Sequence
@@ -9,26 +9,26 @@ from django.db.models import Q
 from catalog.models import User
 
 MOST: Final = 500
-"""Accounts that a search is about at most."""
+"""The maximum number of accounts that one search can match."""
 
 _SHORTEST: Final = 2
 _FIELDS: Final = ("username", "full_name", "first_name", "last_name")
 
 
 def known_by(words: Sequence[str]) -> dict[str, list[str]]:
-    """Return, for each word, the pseudonyms of the accounts in whose name a word begins so; one query."""
-    wanted = [word for word in words if len(word) >= _SHORTEST]
-    if not wanted:
+    """Return, for each word, the pseudonyms of accounts with a name that starts with it."""
+    prefixes = [word for word in words if len(word) >= _SHORTEST]
+    if not prefixes:
         return {}
-    asked = Q()
-    for word in wanted:
+    condition = Q()
+    for word in prefixes:
         for field in _FIELDS:
-            asked |= Q(**{f"{field}__icontains": word})
-    found: dict[str, list[str]] = {word: [] for word in wanted}
-    rows = User.objects.filter(asked).order_by("pk").values_list("pseudonym", *_FIELDS)
+            condition |= Q(**{f"{field}__icontains": word})
+    pseudonyms: dict[str, list[str]] = {word: [] for word in prefixes}
+    rows = User.objects.filter(condition).order_by("pk").values_list("pseudonym", *_FIELDS)
     for pseudonym, *names in rows[:MOST]:
-        called = " ".join(names).lower()
-        for word in wanted:
-            if re.search(rf"(?<!\w){re.escape(word)}", called):
-                found[word].append(pseudonym)
-    return found
+        full_text = " ".join(names).lower()
+        for word in prefixes:
+            if re.search(rf"(?<!\w){re.escape(word)}", full_text):
+                pseudonyms[word].append(pseudonym)
+    return pseudonyms

@@ -1,6 +1,6 @@
-"""The audit log as people read it, which leaves an event an hour.
+"""Audit log pages. Viewing them is itself audited, once per hour.
 
-``?verify`` verifies what a page shows, now.
+``?verify`` verifies the displayed events.
 """
 
 from http import HTTPStatus
@@ -32,23 +32,23 @@ from audit.times import in_utc
 from catalog.log_readers import Reach, reach_of
 
 SECOND_ROW: Final = ("type", "outcome", "seal", "stream", "token", "since", "until", "order")
-"""Filters that are folded away until one of them is used."""
+"""Filters that stay collapsed unless one of them is in use."""
 
 
 @require_safe
 @login_required
 def events(request: HttpRequest) -> HttpResponse:
-    """``/audit/``: the log, filtered."""
+    """``/audit/``: the filtered audit log."""
     reach = reach_of(request.user)
-    asked = EventFilter(reach, request.GET)
+    form = EventFilter(reach, request.GET)
     context = {
-        "filter": asked,
+        "filter": form,
         "reach": reach,
-        "is_filtered": any(request.GET.get(name) for name in asked.fields),
+        "is_filtered": any(request.GET.get(name) for name in form.fields),
         "has_more": any(request.GET.get(name) for name in SECOND_ROW),
     }
-    if asked.is_valid():
-        page, overlooked = _page(request, reach, asked.cleaned_data)
+    if form.is_valid():
+        page, overlooked = _page(request, reach, form.cleaned_data)
         status = HTTPStatus.OK
     else:
         page, overlooked, status = LogPage([]), False, HTTPStatus.UNPROCESSABLE_ENTITY
@@ -64,17 +64,17 @@ def events(request: HttpRequest) -> HttpResponse:
         "own_views": [row for row in views if row["is_own"]],
         **neighbours(request, page),
     }
-    answer = render(request, "audit/events.html", context, status=status)
-    if asked.is_valid() and (reach.whole or reach.projects):
-        wanted = asked.cleaned_data
-        _record_reading(request, wanted, wanted["project"] or None)
-    return answer
+    response = render(request, "audit/events.html", context, status=status)
+    if form.is_valid() and (reach.whole or reach.projects):
+        filters = form.cleaned_data
+        _record_reading(request, filters, filters["project"] or None)
+    return response
 
 
 @require_safe
 @login_required
 def stream(request: HttpRequest, name: str) -> HttpResponse:
-    """``/audit/streams/<name>/``: everything about one thing, in its dense order."""
+    """``/audit/streams/<name>/``: all events of one object, in sequence."""
     visible = events_within(reach_of(request.user), {"stream": name})
     page = page_of([visible], oldest_first=True, **asked_for(request))
     if not page.events:
@@ -89,49 +89,49 @@ def stream(request: HttpRequest, name: str) -> HttpResponse:
         "verify_url": _to_verify(request),
         **neighbours(request, page),
     }
-    answer = render(request, "audit/stream.html", context)
+    response = render(request, "audit/stream.html", context)
     _record_reading(request, {"stream": name}, page.events[0].project)
-    return answer
+    return response
 
 
 @require_safe
 @login_required
 def event(request: HttpRequest, pk: int) -> HttpResponse:
-    """``/audit/events/<pk>/``: one event, down to the bytes that were hashed."""
-    found = _readable(request, pk)
-    [shown] = with_sentences([found])
-    with_sealing([shown])
-    raw = bytes(shown.entry)
+    """``/audit/events/<pk>/``: one event, including the hashed bytes."""
+    audit_event = _readable(request, pk)
+    [annotated] = with_sentences([audit_event])
+    with_sealing([annotated])
+    raw = bytes(annotated.entry)
     context = {
-        "event": shown,
-        "address": address_of(shown),
+        "event": annotated,
+        "address": address_of(annotated),
         "entry": _indented(raw),
         "size": len(raw),
-        "leaf_hash": bytes(shown.leaf_hash).hex(),
-        "recorded_at": in_utc(shown.recorded_at),
-        "command": f"(printf '\\000'; cat {_file_name(shown)}) | sha256sum",
-        "facts": shown.facts,
-        "private": _private(shown),
-        "previous": _neighbour(shown, -1),
-        "next": _neighbour(shown, 1),
-        "differences": differences_of(shown.facts),
-        "others": other_facts(shown.facts),
-        "proven": prove(shown) if "verify" in request.GET else None,
+        "leaf_hash": bytes(annotated.leaf_hash).hex(),
+        "recorded_at": in_utc(annotated.recorded_at),
+        "command": f"(printf '\\000'; cat {_file_name(annotated)}) | sha256sum",
+        "facts": annotated.facts,
+        "private": _private(annotated),
+        "previous": _neighbour(annotated, -1),
+        "next": _neighbour(annotated, 1),
+        "differences": differences_of(annotated.facts),
+        "others": other_facts(annotated.facts),
+        "proven": prove(annotated) if "verify" in request.GET else None,
     }
-    answer = render(request, "audit/event.html", context)
-    _record_reading(request, {"event": shown.uid}, shown.project)
-    return answer
+    response = render(request, "audit/event.html", context)
+    _record_reading(request, {"event": annotated.uid}, annotated.project)
+    return response
 
 
 @require_safe
 @login_required
 def entry(request: HttpRequest, pk: int) -> HttpResponse:
-    """``/audit/events/<pk>/entry/``: the bytes that were hashed, to be saved."""
-    found = _readable(request, pk)
-    name = _file_name(found)
-    _record_reading(request, {"event": found.uid}, found.project)
+    """``/audit/events/<pk>/entry/``: download the hashed bytes."""
+    audit_event = _readable(request, pk)
+    name = _file_name(audit_event)
+    _record_reading(request, {"event": audit_event.uid}, audit_event.project)
     return HttpResponse(
-        bytes(found.entry),
+        bytes(audit_event.entry),
         content_type="application/json",
         headers={"Content-Disposition": f'attachment; filename="{name}"'},
     )
@@ -140,34 +140,36 @@ def entry(request: HttpRequest, pk: int) -> HttpResponse:
 @require_safe
 @login_required
 def proof(request: HttpRequest, pk: int) -> HttpResponse:
-    """``/audit/events/<pk>/proof/``: its ``.tlog-proof``, which verifies without us."""
-    found = _readable(request, pk)
+    """``/audit/events/<pk>/proof/``: download a ``.tlog-proof`` for offline verification."""
+    audit_event = _readable(request, pk)
     try:
-        proven = proof_of(found)
+        content = proof_of(audit_event)
     except NotSealed as error:
-        return _no_proof(request, found, str(error), HTTPStatus.CONFLICT)
+        return _no_proof(request, audit_event, str(error), HTTPStatus.CONFLICT)
     except OSError:
-        sentence = "The published log cannot be read here, so no proof can be made of it now."
-        return _no_proof(request, found, sentence, HTTPStatus.SERVICE_UNAVAILABLE)
-    name = f'attachment; filename="{found.uid}.tlog-proof"'
+        message = "Cannot create a proof because the published log is unavailable."
+        return _no_proof(request, audit_event, message, HTTPStatus.SERVICE_UNAVAILABLE)
+    name = f'attachment; filename="{audit_event.uid}.tlog-proof"'
     return HttpResponse(
-        proven,
+        content,
         content_type="text/plain; charset=utf-8",
         headers={"Content-Disposition": name},
     )
 
 
-def _record_reading(request: HttpRequest, wanted: dict[str, Any], project: str | None) -> None:
-    record_reading(Way.PAGES, by=request.user, wanted=wanted, project=project)
+def _record_reading(request: HttpRequest, filters: dict[str, Any], project: str | None) -> None:
+    record_reading(Way.PAGES, by=request.user, wanted=filters, project=project)
 
 
-def _no_proof(request: HttpRequest, found: Event, sentence: str, status: int) -> HttpResponse:
-    return render(request, "audit/no_proof.html", {"event": found, "why": sentence}, status=status)
+def _no_proof(request: HttpRequest, audit_event: Event, sentence: str, status: int) -> HttpResponse:
+    return render(
+        request, "audit/no_proof.html", {"event": audit_event, "why": sentence}, status=status
+    )
 
 
 def _verified(request: HttpRequest, page: LogPage) -> ProvenPage | None:
-    wanted = "verify" in request.GET and page.events
-    return ProvenPage(prove_all(page.events)) if wanted else None
+    is_requested = "verify" in request.GET and page.events
+    return ProvenPage(prove_all(page.events)) if is_requested else None
 
 
 def _to_verify(request: HttpRequest) -> str:
@@ -176,47 +178,55 @@ def _to_verify(request: HttpRequest) -> str:
     return f"{request.path}?{query.urlencode()}"
 
 
-def _file_name(found: Event) -> str:
-    return f"event-{found.pk}.json"
+def _file_name(audit_event: Event) -> str:
+    return f"event-{audit_event.pk}.json"
 
 
-def _page(request: HttpRequest, reach: Reach, wanted: dict[str, Any]) -> tuple[LogPage, bool]:
-    """Return the page, and whether a search could not look at everything."""
-    found = found_within(reach, wanted)
-    is_rising = wanted["order"] == "log"
-    page = page_of_found(found, oldest_first=is_rising, **asked_for(request))
-    return page, found.overlooked
+def _page(request: HttpRequest, reach: Reach, filters: dict[str, Any]) -> tuple[LogPage, bool]:
+    """Return the page, and whether the search skipped unindexed events."""
+    matches = found_within(reach, filters)
+    oldest_first = filters["order"] == "log"
+    page = page_of_found(matches, oldest_first=oldest_first, **asked_for(request))
+    return page, matches.overlooked
 
 
-def _with_addresses(found: list[Event]) -> list[tuple[Event, str]]:
-    return [(one, address_of(one)) for one in found]
+def _with_addresses(page_events: list[Event]) -> list[tuple[Event, str]]:
+    return [(item, address_of(item)) for item in page_events]
 
 
 def _readable(request: HttpRequest, pk: int) -> Event:
-    found = Event.objects.filter(pk=pk).first() if pk <= LARGEST_ID else None
-    if found is None or not reach_of(request.user).includes(found.project):
+    audit_event = Event.objects.filter(pk=pk).first() if pk <= LARGEST_ID else None
+    if audit_event is None or not reach_of(request.user).includes(audit_event.project):
         raise Http404
-    return found
+    return audit_event
 
 
-def _neighbour(found: Event, step: int) -> str:
-    """Return the address of the event beside this one in its stream, if the reader may read it too."""
-    beside = Event.objects.filter(
-        stream=found.stream, stream_seq=found.stream_seq + step, project=found.project
+def _neighbour(audit_event: Event, step: int) -> str:
+    """Return the URL of the adjacent event in the same stream and project, if there is one."""
+    adjacent = Event.objects.filter(
+        stream=audit_event.stream,
+        stream_seq=audit_event.stream_seq + step,
+        project=audit_event.project,
     )
-    pk = beside.values_list("pk", flat=True).first()
+    pk = adjacent.values_list("pk", flat=True).first()
     return reverse("audit:event", args=[pk]) if pk else ""
 
 
 def _indented(entry: bytes) -> str:
     try:
         return orjson.dumps(orjson.loads(entry), option=orjson.OPT_INDENT_2).decode()
-    except (TypeError, ValueError):  # what was recorded past the portal may be nested without end
+    except (
+        TypeError,
+        ValueError,
+    ):  # entries written directly to the database can be nested arbitrarily deep
         return entry.decode(errors="replace")
 
 
-def _private(found: Event) -> list[tuple[str, str, str]]:
-    """Return the names and texts behind the entry's commitments, as far as they are not erased."""
-    disclosed: dict[str, str] = found.disclosed  # type: ignore[attr-defined]  # by with_sentences
-    commitments = part_of(found.facts, "private")
-    return [(name, disclosed.get(name, ""), said) for name, said in sorted(commitments.items())]
+def _private(audit_event: Event) -> list[tuple[str, str, str]]:
+    """Return (field, value, commitment) for each private field. Erased values are empty."""
+    disclosed: dict[str, str] = audit_event.disclosed  # type: ignore[attr-defined]  # by with_sentences
+    commitments = part_of(audit_event.facts, "private")
+    return [
+        (name, disclosed.get(name, ""), commitment)
+        for name, commitment in sorted(commitments.items())
+    ]

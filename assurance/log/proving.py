@@ -1,8 +1,8 @@
-"""Verify an event now: from the stored bytes up to the signatures, and say what was done.
+"""Verify audit events on demand, from the stored bytes to the checkpoint signatures.
 
-Nothing that was computed before is believed: the entry is hashed again, the path is read from the published
-tiles, the checkpoint's signatures are verified with the keys that this installation trusts. It is this
-portal's word all the same; the ``.tlog-proof`` lets anybody do it without the portal.
+Nothing precomputed is trusted: the entry is rehashed, the inclusion path is read from the published
+tiles, and signatures are checked against the trusted keys. The result still comes from Gatehouse.
+Use the ``.tlog-proof`` to verify independently.
 """
 
 import hashlib
@@ -36,9 +36,9 @@ SKIPPED: Final = "skipped"
 ERRORED: Final = "errored"
 
 _SHOWN: Final = 16
-_PLACE: Final = "Place in the log"
-_INCLUSION: Final = "Inclusion"
-_SIGNATURE: Final = "Signature of the log"
+_PLACE: Final = "Log position"
+_INCLUSION: Final = "Inclusion proof"
+_SIGNATURE: Final = "Log signature"
 _WITNESSES: Final = "Witnesses"
 
 _BESIDE: Final = """
@@ -53,14 +53,14 @@ WHERE e.id = ANY(%s)
 
 
 class _Beside(NamedTuple):
-    """What stands beside an event.
+    """An event's position in the tree and in its stream.
 
     Attributes:
-        idx: of its leaf, if it has one.
-        leaf_hash: as the tree has it.
-        last: the last number of its stream.
-        around: how many events have its number, the one before, or the one after.
-        refused: why it was kept out of the tree, if it was.
+        idx: The leaf index, if the event is sequenced.
+        leaf_hash: The hash stored in the tree.
+        last: The stream's last sequence number.
+        around: The number of events with this or an adjacent sequence number.
+        refused: Why the sequencer rejected the event, if it did.
     """
 
     idx: int | None
@@ -72,13 +72,10 @@ class _Beside(NamedTuple):
 
 @dataclass(frozen=True)
 class Check:
-    """One thing that was looked at; named so that the component of steps draws it.
+    """One verification step, with the fields that the steps component renders.
 
     Attributes:
-        name: what.
-        state: ``done`` (it holds), ``failed``, ``waiting`` (not yet), ``skipped`` (nothing to look at) or
-            ``errored`` (could not be looked at).
-        detail: a sentence.
+        state: ``done``, ``failed``, ``waiting``, ``skipped`` or ``errored`` (could not run).
     """
 
     name: str
@@ -88,66 +85,65 @@ class Check:
 
 @dataclass(frozen=True)
 class Proven:
-    """What verifying one event came to."""
+    """The verification result for one event."""
 
     event: Event
     checks: Sequence[Check]
 
     @property
     def state(self) -> str:
-        """The worst of the checks: failed, errored, waiting, or done."""
+        """The worst step state: failed, errored, waiting or done."""
         states = {check.state for check in self.checks}
-        return next((one for one in (FAILED, ERRORED, WAITING) if one in states), DONE)
+        return next((result for result in (FAILED, ERRORED, WAITING) if result in states), DONE)
 
     @property
     def failures(self) -> list[str]:
-        """What is wrong, in sentences."""
+        """The messages of the steps that failed or errored."""
         return [check.detail for check in self.checks if check.state in {FAILED, ERRORED}]
 
 
 @dataclass(frozen=True)
 class ProvenPage:
-    """What verifying the events of a page came to."""
+    """The verification results for a page of events."""
 
     each: Sequence[Proven]
 
     @property
     def wrong(self) -> list[Proven]:
-        """Those that do not verify, or could not be verified."""
-        return [one for one in self.each if one.failures]
+        """The events that failed or could not be verified."""
+        return [result for result in self.each if result.failures]
 
     @property
     def tone(self) -> str:
-        """How the notice looks."""
         if self.wrong:
             return "bad"
         return "good" if self._sealed == len(self.each) else "warn"
 
     @property
     def title(self) -> str:
-        """The result in a few words."""
         if self.wrong:
-            return f"{len(self.wrong)} of {len(self.each)} events do not verify"
+            return f"{len(self.wrong)} of {len(self.each)} events failed verification"
         return (
-            "Every event on this page verifies" if self.tone == "good" else "Not all are sealed yet"
+            "All events on this page are verified"
+            if self.tone == "good"
+            else "Some events are not sealed yet"
         )
 
     @property
     def sentence(self) -> str:
-        """What was done."""
         return (
-            f"{len(self.each)} entries were read and hashed again, and compared with what the page shows; "
-            f"{self._sealed} of them were followed along the published tiles to a signed root."
+            f"{len(self.each)} entries were rehashed and compared with this page. {self._sealed} "
+            "of them have an inclusion proof to a signed checkpoint."
         )
 
     @property
     def about_the_log(self) -> list[Check]:
-        """What was found about the checkpoint that the newest of them leads to."""
+        """The signature and witness steps of the first event that has them."""
         return next(
             (
-                [check for check in one.checks if check.name in {_SIGNATURE, _WITNESSES}]
-                for one in self.each
-                if any(check.name == _SIGNATURE for check in one.checks)
+                [check for check in result.checks if check.name in {_SIGNATURE, _WITNESSES}]
+                for result in self.each
+                if any(check.name == _SIGNATURE for check in result.checks)
             ),
             [],
         )
@@ -155,13 +151,14 @@ class ProvenPage:
     @property
     def _sealed(self) -> int:
         return sum(
-            any(c.name == _INCLUSION and c.state == DONE for c in one.checks) for one in self.each
+            any(c.name == _INCLUSION and c.state == DONE for c in result.checks)
+            for result in self.each
         )
 
 
 @dataclass(frozen=True)
 class _Head:
-    """A checkpoint whose signatures were verified, and what was found about them."""
+    """A parsed checkpoint and the results of checking its signatures."""
 
     size: int
     root: bytes
@@ -171,30 +168,26 @@ class _Head:
 
 @dataclass
 class Prover:
-    """Verifies events of one page; keys, checkpoints and tiles are read once for all of them."""
+    """Verifies several events, loading keys, checkpoints and tiles only once."""
 
     _heads: dict[int, _Head | Check] = field(default_factory=dict)
     _covering: list[Checkpoint] = field(default_factory=list)
 
-    def prove(self, event: Event, beside: _Beside, kept: Salted) -> Proven:
-        """Verify one event.
-
-        Args:
-            event: with its entry.
-            beside: what stands beside it.
-            kept: its names and texts with their salts, by field, as far as they are not erased.
-        """
+    def prove(self, event: Event, position: _Beside, private_values: Salted) -> Proven:
+        """Verify one event, given its position and its unerased private values with their salts."""
         raw = bytes(event.entry)
         leaf = hashlib.sha256(b"\x00" + raw).digest()
-        checks = [_entry(event, raw, leaf), _columns(event, raw), _number(event, beside)]
-        if beside.refused is not None:
-            checks.append(Check(_PLACE, FAILED, f"It was kept out of the log. {beside.refused}"))
-        elif beside.idx is None:
+        checks = [_entry(event, raw, leaf), _columns(event, raw), _number(event, position)]
+        if position.refused is not None:
+            checks.append(
+                Check(_PLACE, FAILED, f"The sequencer rejected this event. {position.refused}")
+            )
+        elif position.idx is None:
             checks.append(Check(_PLACE, WAITING, _NOT_YET))
         else:
-            checks.append(_place(beside, leaf))
-            checks += self._in_the_tree(beside.idx, leaf)
-        return Proven(event, [*checks, _texts(event, kept)])
+            checks.append(_place(position, leaf))
+            checks += self._in_the_tree(position.idx, leaf)
+        return Proven(event, [*checks, _texts(event, private_values)])
 
     def _in_the_tree(self, index: int, leaf: bytes) -> list[Check]:
         checkpoint = self._checkpoint_above(index)
@@ -206,13 +199,13 @@ class Prover:
         return [_inclusion(index, leaf, head), *head.checks]
 
     def _checkpoint_above(self, index: int) -> Checkpoint | None:
-        for known in self._covering:
-            if known.size > index:
-                return known
-        found = newest_checkpoint(above=index)
-        if found is not None:
-            self._covering.append(found)
-        return found
+        for cached in self._covering:
+            if cached.size > index:
+                return cached
+        checkpoint = newest_checkpoint(above=index)
+        if checkpoint is not None:
+            self._covering.append(checkpoint)
+        return checkpoint
 
     def _head(self, checkpoint: Checkpoint) -> _Head | Check:
         if checkpoint.pk not in self._heads:
@@ -222,13 +215,13 @@ class Prover:
     def _opened(self, checkpoint: Checkpoint) -> _Head | Check:
         try:
             keys, policy = self._trusted
-            every = [*keys, *(policy.witness_keys if policy else [])]
-            said, verified, _ = open_checkpoint(bytes(note_of(checkpoint)), every)
-            nodes = TileNodes(said.size, log_files().read)
+            all_keys = [*keys, *(policy.witness_keys if policy else [])]
+            parsed, verified, _ = open_checkpoint(bytes(note_of(checkpoint)), all_keys)
+            nodes = TileNodes(parsed.size, log_files().read)
         except (NoPolicy, TlogError, OSError) as error:
             return Check(_SIGNATURE, FAILED, f"The checkpoint cannot be trusted: {error}")
-        checks = (_signature(said.size, verified, keys), _witnesses(verified, policy))
-        return _Head(said.size, said.root, nodes, checks)
+        checks = (_signature(parsed.size, verified, keys), _witnesses(verified, policy))
+        return _Head(parsed.size, parsed.root, nodes, checks)
 
     @cached_property
     def _trusted(self) -> tuple[list[VerifierKey], Policy | None]:
@@ -236,49 +229,49 @@ class Prover:
 
 
 def prove(event: Event) -> Proven:
-    """Verify one event, with the number of queries that it always takes."""
-    [proven] = prove_all([event])
-    return proven
+    """Verify one event in a constant number of queries."""
+    [result] = prove_all([event])
+    return result
 
 
 def prove_all(events: Sequence[Event]) -> list[Proven]:
-    """Verify the events of a page; they are read again, with their entries."""
+    """Reload the events with their entries and verify them."""
     ids = [event.pk for event in events]
     stored = Event.objects.in_bulk(ids)
-    beside = {pk: _Beside(*rest) for pk, *rest in rows(_BESIDE, ids)}
-    kept = salted_values(ids)
-    prover = Prover()
-    return [prover.prove(stored[pk], beside[pk], kept.get(pk, {})) for pk in ids]
+    position = {pk: _Beside(*rest) for pk, *rest in rows(_BESIDE, ids)}
+    private_values = salted_values(ids)
+    verifier = Prover()
+    return [verifier.prove(stored[pk], position[pk], private_values.get(pk, {})) for pk in ids]
 
 
-_NOT_YET: Final = "It is recorded, and has no place in the log yet. That takes about a second."
-_NOT_SIGNED: Final = "No signed checkpoint covers its place yet. That takes about a second."
+_NOT_YET: Final = "The event is recorded but not sealed yet. This takes about a second."
+_NOT_SIGNED: Final = "No signed checkpoint covers this event yet. This takes about a second."
 
 
 def _entry(event: Event, raw: bytes, leaf: bytes) -> Check:
-    name = "Entry"
+    name = "Entry hash"
     if leaf != bytes(event.leaf_hash):
         return Check(
             name,
             FAILED,
-            f"Its {len(raw):,} bytes hash to {_short(leaf)}, and {_short(bytes(event.leaf_hash))} was "
-            "recorded: the entry was changed.",
+            f"The entry was modified: its {len(raw):,} bytes hash to {_short(leaf)}, but "
+            f"{_short(bytes(event.leaf_hash))} was recorded.",
         )
     return Check(
         name,
         DONE,
-        f"Its {len(raw):,} bytes were read and hashed again: SHA-256(0x00 ‖ entry) is {_short(leaf)}, as "
-        "recorded.",
+        f"Rehashed {len(raw):,} bytes. SHA-256(0x00 ‖ entry) is {_short(leaf)}, which matches the "
+        "recorded hash.",
     )
 
 
 def _columns(event: Event, raw: bytes) -> Check:
-    name = "What pages show"
+    name = "Displayed fields"
     try:
-        said = orjson.loads(raw)
+        parsed = orjson.loads(raw)
     except ValueError:
-        return Check(name, FAILED, "The entry is no JSON, so that nothing it said can be compared.")
-    shown: dict[str, Any] = {
+        return Check(name, FAILED, "The entry is not valid JSON, so its fields cannot be compared.")
+    expected: dict[str, Any] = {
         "at": in_utc(event.recorded_at),
         "body": event.facts,
         "db": event.db_user,
@@ -287,40 +280,36 @@ def _columns(event: Event, raw: bytes) -> Check:
         "seq": event.stream_seq,
         "v": 1,
     }
-    body = said.get("body", {})
-    beside = (event.type, event.actor, event.project)
-    within = (body.get("type"), body.get("actor", {}).get("id"), body.get("project"))
-    if said != shown or beside != within:
-        return Check(
-            name, FAILED, "The columns beside the entry say something else than the entry."
-        )
-    return Check(
-        name, DONE, "Time, person, kind, project and facts on the page are those in the entry."
-    )
+    body = parsed.get("body", {})
+    columns = (event.type, event.actor, event.project)
+    entry_fields = (body.get("type"), body.get("actor", {}).get("id"), body.get("project"))
+    if parsed != expected or columns != entry_fields:
+        return Check(name, FAILED, "The database columns do not match the entry.")
+    return Check(name, DONE, "The displayed time, actor, type, project and data match the entry.")
 
 
-def _number(event: Event, beside: _Beside) -> Check:
-    name = "Number in its stream"
-    seq, last = event.stream_seq, beside.last
-    if not 1 <= seq <= last or beside.around != 1 + (seq > 1) + (seq < last):
+def _number(event: Event, position: _Beside) -> Check:
+    name = "Sequence number"
+    seq, last = event.stream_seq, position.last
+    if not 1 <= seq <= last or position.around != 1 + (seq > 1) + (seq < last):
         return Check(
             name,
             FAILED,
-            f"It is number {seq} of {last} in {event.stream}, and a number beside it is missing: an entry "
-            "was removed.",
+            f"This is event {seq} of {last} in {event.stream}, but an adjacent event is missing. "
+            "An entry was deleted.",
         )
     return Check(
         name,
         DONE,
-        f"It is number {seq} of {last} in {event.stream}; no number beside it is missing.",
+        f"This is event {seq} of {last} in {event.stream}. No adjacent event is missing.",
     )
 
 
-def _place(beside: _Beside, leaf: bytes) -> Check:
+def _place(position: _Beside, leaf: bytes) -> Check:
     name = _PLACE
-    if beside.leaf_hash is None or bytes(beside.leaf_hash) != leaf:
-        return Check(name, FAILED, f"The log holds another hash at index {beside.idx:,}.")
-    return Check(name, DONE, f"The log holds this hash at index {beside.idx:,}, counted from 0.")
+    if position.leaf_hash is None or bytes(position.leaf_hash) != leaf:
+        return Check(name, FAILED, f"The log has a different hash at index {position.idx:,}.")
+    return Check(name, DONE, f"The log has this hash at index {position.idx:,} (zero-based).")
 
 
 def _inclusion(index: int, leaf: bytes, head: _Head) -> Check:
@@ -329,66 +318,75 @@ def _inclusion(index: int, leaf: bytes, head: _Head) -> Check:
         path = inclusion_path(index, head.size, head.nodes)
         check_inclusion(index, head.size, leaf, path, head.root)
     except OSError as error:
-        return Check(name, ERRORED, f"The published tiles cannot be read here: {error}.")
+        return Check(name, ERRORED, f"Cannot read the published tiles: {error}.")
     except TlogError as error:
         return Check(name, FAILED, f"The published tiles do not lead to the signed root. {error}")
     hashes = "1 hash" if len(path) == 1 else f"{len(path)} hashes"
     return Check(
         name,
         DONE,
-        f"{hashes} from the published tiles lead from it to the root that was signed over {head.size:,} "
-        "entries.",
+        f"A path of {hashes} from the published tiles leads to the signed root of {head.size:,} entries.",
     )
 
 
 def _signature(size: int, verified: Sequence[Verified], keys: Sequence[VerifierKey]) -> Check:
     name = _SIGNATURE
-    signers = [each.key for each in verified if each.key in keys]
+    signers = [signature.key for signature in verified if signature.key in keys]
     if not signers:
         return Check(
             name,
             FAILED,
-            f"No key of the log that is trusted here signed the checkpoint over {size:,}.",
+            f"The checkpoint of {size:,} entries is not signed by a trusted log key.",
         )
-    named = " and ".join(f"{key.name} (key {key.key_id.hex()})" for key in signers)
-    return Check(name, DONE, f"The checkpoint over {size:,} entries is signed by {named}.")
+    signer_names = " and ".join(f"{key.name} (key {key.key_id.hex()})" for key in signers)
+    return Check(name, DONE, f"The checkpoint of {size:,} entries is signed by {signer_names}.")
 
 
 def _witnesses(verified: Sequence[Verified], policy: Policy | None) -> Check:
     name = _WITNESSES
     if policy is None or not policy.witnesses:
         return Check(
-            name, SKIPPED, "This installation has no witnesses: only its own word stands for it."
+            name,
+            SKIPPED,
+            "No witnesses are configured, so only the log's own signature was checked.",
         )
-    cosigned = [each for each in verified if each.key in policy.witness_keys]
-    witnesses = " and ".join(map(_cosigned, cosigned)) or "nobody"
-    if not policy.is_satisfied_by([each.key for each in cosigned]):
-        return Check(name, WAITING, f"Cosigned by {witnesses}; the policy asks for more.")
-    return Check(name, DONE, f"Cosigned by {witnesses}, as the policy asks; their signatures hold.")
-
-
-def _texts(event: Event, kept: Salted) -> Check:
-    name = "Names and texts"
-    commitments = part_of(event.facts, "private")
-    if not commitments:
-        return Check(name, SKIPPED, "The entry commits to no names or texts.")
-    wrong = [
-        one
-        for one, (salt, value) in kept.items()
-        if commitments.get(one) != commitment(one, value, salt)
-    ]
-    if wrong:
+    cosigned = [signature for signature in verified if signature.key in policy.witness_keys]
+    witnesses = " and ".join(map(_cosigned, cosigned)) or "no witness"
+    if not policy.is_satisfied_by([signature.key for signature in cosigned]):
         return Check(
             name,
-            FAILED,
-            f"What is shown as {', '.join(sorted(wrong))} is not what the entry commits to.",
+            WAITING,
+            f"Cosigned by {witnesses}. The witness policy requires more cosignatures.",
         )
-    erased = len(commitments) - len(kept)
-    more = f" {erased} more were erased." if erased else ""
     return Check(
         name,
         DONE,
-        f"{len(kept)} of {len(commitments)} are kept, and each fits its commitment.{more}",
+        f"Cosigned by {witnesses}. The cosignatures are valid and satisfy the witness policy.",
+    )
+
+
+def _texts(event: Event, private_values: Salted) -> Check:
+    name = "Personal data"
+    commitments = part_of(event.facts, "private")
+    if not commitments:
+        return Check(name, SKIPPED, "The entry has no personal data fields.")
+    mismatched = [
+        field_name
+        for field_name, (salt, value) in private_values.items()
+        if commitments.get(field_name) != commitment(field_name, value, salt)
+    ]
+    if mismatched:
+        return Check(
+            name,
+            FAILED,
+            f"These fields do not match their commitments in the entry: {', '.join(sorted(mismatched))}.",
+        )
+    erased = len(commitments) - len(private_values)
+    more = f" {erased} were erased." if erased else ""
+    return Check(
+        name,
+        DONE,
+        f"{len(private_values)} of {len(commitments)} fields are stored and match their commitments.{more}",
     )
 
 

@@ -1,4 +1,4 @@
-"""The values behind commitments with their salts, for whoever compares the two."""
+"""Load private values with their salts, so that commitments can be checked."""
 
 import base64
 from collections.abc import Collection, Mapping
@@ -8,19 +8,19 @@ from django.db import connection
 from audit.privacy.disclosures import DISCLOSED, opened_rows
 
 Salted = Mapping[str, tuple[bytes, str]]
-"""By field: the salt, and the value."""
+"""(salt, value) by field name."""
 
 
 def salted_values(event_ids: Collection[int]) -> dict[int, Salted]:
-    """Return, by event, what is still disclosed; one query.
+    """Return the unerased private values by event ID. Runs one query.
 
     Raises:
-        WrongPrivacyKey: the portal's secret does not open a key.
+        WrongPrivacyKey: The configured privacy key cannot decrypt a subject key.
     """
     with connection.cursor() as cursor:
         cursor.execute(DISCLOSED, {"ids": list(event_ids)})
         opened = opened_rows(cursor.fetchall())
     return {
-        event: {field: (base64.b64decode(salt), value) for field, (salt, value) in of.items()}
-        for event, of in opened.items()
+        event: {field: (base64.b64decode(salt), value) for field, (salt, value) in fields.items()}
+        for event, fields in opened.items()
     }

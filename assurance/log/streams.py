@@ -1,4 +1,4 @@
-"""Which streams belong to an environment."""
+"""Find the audit streams that belong to an environment."""
 
 from typing import Final
 
@@ -18,5 +18,5 @@ SELECT 'change-request/' || c.number FROM releases_changerequest c JOIN place ON
 
 
 def streams_of_environment(name: str, project: str | None) -> RawSQL:
-    """Return a subquery of the streams of the environments of that name, of one project or of all."""
+    """Return a subquery for the streams of the named environment, in one project or in all."""
     return RawSQL(_OF_ENVIRONMENT, [name, project])  # noqa: S611 -- parameters

@@ -1,8 +1,8 @@
-"""What people type, as a question to the index.
+"""Convert search text into a PostgreSQL ``tsquery``.
 
-A sentence is made when it is read, from three things: its template, the entry's facts, and names that are
-disclosed. The index holds the facts. A word of a template becomes the events that have that template, and a
-person's name the pseudonyms that entries call them by; both are looked up when somebody searches.
+An event's description is rendered from its template, its data and disclosed names, but only the
+data is indexed. At search time, template words are expanded to event types and user names to
+pseudonyms.
 """
 
 import re
@@ -16,7 +16,7 @@ from assurance.log.names import known_by
 from audit import sentences
 
 MOST_WORDS: Final = 12
-_LONGEST: Final = 100  # as audit_words_of cuts them
+_LONGEST: Final = 100  # audit_words_of truncates words to this length
 _BETWEEN: Final = re.compile(r"[^\w.:/@+-]+")
 _EDGES: Final = "._:/@+-…"
 _COMMON: Final = frozenset(
@@ -44,39 +44,46 @@ _COMMON: Final = frozenset(
 
 @dataclass(frozen=True)
 class Term:
-    """A word that an event must have, or must not."""
+    """A search word to include or exclude."""
 
     word: str
     excluded: bool = False
 
 
 def terms_of(text: str) -> list[Term]:
-    """Return the words of what was typed; a hyphen before one excludes it. Very common ones are left out."""
-    found = [
+    """Split search text into terms, dropping stop words. A leading hyphen excludes a word."""
+    terms = [
         Term(word, excluded=chunk.startswith("-"))
         for chunk in text.lower().replace("sha256:", "").split()
         for piece in _BETWEEN.split(chunk)
         if (word := piece.strip(_EDGES)[:_LONGEST])
     ]
-    telling = [term for term in found if term.word not in _COMMON]
-    return list(dict.fromkeys(telling or found))[:MOST_WORDS]
+    significant = [term for term in terms if term.word not in _COMMON]
+    return list(dict.fromkeys(significant or terms))[:MOST_WORDS]
 
 
 def tsquery_of(terms: Iterable[Term]) -> str:
-    """Return the question as text for PostgreSQL's ``tsquery``; one query for the names in it."""
-    listed = list(terms)
-    called = known_by([term.word for term in listed])
-    return " & ".join(_one(term, called.get(term.word, ())) for term in listed)
+    """Build the ``tsquery`` text. Runs one query to resolve names."""
+    term_list = list(terms)
+    pseudonyms = known_by([term.word for term in term_list])
+    return " & ".join(_one(term, pseudonyms.get(term.word, ())) for term in term_list)
 
 
 def _one(term: Term, pseudonyms: Collection[str]) -> str:
-    ways = [f"{_quoted(term.word)}:*", *map(_quoted, [*_types_saying(term.word), *pseudonyms])]
-    return f"{'!' if term.excluded else ''}({' | '.join(ways)})"
+    alternatives = [
+        f"{_quoted(term.word)}:*",
+        *map(_quoted, [*_types_saying(term.word), *pseudonyms]),
+    ]
+    return f"{'!' if term.excluded else ''}({' | '.join(alternatives)})"
 
 
 def _types_saying(word: str) -> list[str]:
-    """Return the events whose sentence has a word that begins so."""
-    return [name for name, said in _said().items() if any(one.startswith(word) for one in said)]
+    """Return the event types whose description has a word that starts with ``word``."""
+    return [
+        name
+        for name, words in _said().items()
+        if any(candidate.startswith(word) for candidate in words)
+    ]
 
 
 def _said() -> Mapping[str, frozenset[str]]:

@@ -1,1 +1,1 @@
-"""What is done in access reviews: one write per file."""
+"""Access review actions, one per module."""

@@ -1,4 +1,4 @@
-"""Decide what becomes of rights, and carry out the revocations."""
+"""Record access review decisions and apply the revocations."""
 
 import secrets
 from collections.abc import Mapping, Sequence
@@ -27,27 +27,29 @@ LONGEST_NOTE: Final = 500
 
 @dataclass(frozen=True)
 class Wish:
-    """What somebody decides about one right."""
+    """A reviewer's requested verdict and note for one grant."""
 
     verdict: str
     note: str = ""
 
 
-def decide_access(review: AccessReview, wishes: Mapping[str, Wish], *, by: User) -> Sequence[str]:
-    """Keep or revoke rights, by their keys; a revocation ends them through the action that takes them.
+def decide_access(
+    review: AccessReview, decisions: Mapping[str, Wish], *, by: User
+) -> Sequence[str]:
+    """Keep or revoke grants, identified by key.
 
-    The decisions are kept even if a revocation is refused: it is tried again with the next decision, and
-    the review cannot be signed before.
+    Decisions are saved even if a revocation fails. A failed revocation is retried with the next
+    decision, and the review cannot be signed until it succeeds.
 
     Returns:
-        A sentence for each revocation that was refused.
+        An error message for each revocation that failed.
 
     Raises:
-        NotPermitted: without ``manage_members`` in the project, for a machine, or about one's own rights.
-        WrongMoment: the review is signed.
-        InvalidInput: there is no such right (any more), or no such verdict.
+        NotPermitted: ``by`` lacks ``manage_members``, is a service account, or holds the grant.
+        WrongMoment: The review is already signed.
+        InvalidInput: A grant does not exist or a verdict is invalid.
     """
-    _decide(review, wishes, by=by)
+    _decide(review, decisions, by=by)
     return _carry_out(review, by=by)
 
 
@@ -57,50 +59,61 @@ def _decide(review: AccessReview, wishes: Mapping[str, Wish], *, by: User) -> No
     review = locked(review)
     require(Permission.MANAGE_MEMBERS, by, project)
     if not by.is_person:
-        raise NotPermitted("Only people review access.")
+        raise NotPermitted("Service accounts cannot review access.")
     if review.state != AccessReviewState.OPEN:
-        raise WrongMoment(f"The {review} is signed; what it decided stays. Open another one.")
-    found = reviewed(review)
-    rights = {right.key: right for right in found.access.rights}
+        raise WrongMoment(
+            f"Cannot change {review} because it is already signed. Start a new review."
+        )
+    progress = reviewed(review)
+    rights = {right.key: right for right in progress.access.rights}
     decided = []
-    for key, wish in wishes.items():
+    for key, requested in wishes.items():
         right = rights.get(key)
         if right is None:
-            raise InvalidInput.of("decisions", f"There is no right {key:.120} any more. Reload.")
-        _check(right, wish, by)
-        present = found.decision_on(right)
-        if present is None or (present.verdict, present.note) != (wish.verdict, wish.note):
-            decided.append(_keep(review, right, wish, by))
+            raise InvalidInput.of(
+                "decisions", f"The access grant {key:.120} no longer exists. Reload the page."
+            )
+        _check(right, requested, by)
+        existing = progress.decision_on(right)
+        if existing is None or (existing.verdict, existing.note) != (
+            requested.verdict,
+            requested.note,
+        ):
+            decided.append(_keep(review, right, requested, by))
     if decided:
         record(
             AccessEvent.DECIDED,
             subject=review,
             by=by,
             count=len(decided),
-            decisions=[{"right": each.right, "verdict": str(each.verdict)} for each in decided],
+            decisions=[
+                {"right": decision.right, "verdict": str(decision.verdict)} for decision in decided
+            ],
         )
 
 
-def _check(right: Right, wish: Wish, by: User) -> None:
+def _check(right: Right, requested: Wish, by: User) -> None:
     if right.account.pk == by.pk:
         raise NotPermitted(
-            "Nobody reviews their own access: somebody else who may give roles in this project decides "
-            "about yours."
+            "You cannot review your own access. Ask another user who manages this project's members."
         )
-    if wish.verdict not in AccessVerdict.values:
-        raise InvalidInput.of("decisions", f"{wish.verdict!r:.40} is neither keep nor revoke.")
-    if len(wish.note) > LONGEST_NOTE or "\x00" in wish.note:
-        raise InvalidInput.of("decisions", f"A note has at most {LONGEST_NOTE} characters.")
-    if right.way == Way.SUPERUSER and wish.verdict == AccessVerdict.REVOKE:
+    if requested.verdict not in AccessVerdict.values:
+        raise InvalidInput.of(
+            "decisions", f"Invalid decision {requested.verdict!r:.40}. Use keep or revoke."
+        )
+    if len(requested.note) > LONGEST_NOTE or "\x00" in requested.note:
+        raise InvalidInput.of("decisions", f"Notes can be at most {LONGEST_NOTE} characters long.")
+    if right.way == Way.SUPERUSER and requested.verdict == AccessVerdict.REVOKE:
         raise InvalidInput.of(
             "decisions",
-            f"{right.account.display_name} is a superuser of the whole portal, which no project's review "
-            "ends. Keep it with a note, and have the account deactivated.",
+            f"{right.account.display_name} is a superuser, and a project review cannot revoke "
+            "that. Keep the grant with a note, and ask an administrator to deactivate the "
+            "account.",
         )
 
 
-def _keep(review: AccessReview, right: Right, wish: Wish, by: User) -> AccessDecision:
-    note = wish.note.strip()
+def _keep(review: AccessReview, right: Right, requested: Wish, by: User) -> AccessDecision:
+    note = requested.note.strip()
     salt = secrets.token_bytes(SALT) if note else b""
     decision, _ = AccessDecision.objects.update_or_create(
         review=review,
@@ -108,7 +121,7 @@ def _keep(review: AccessReview, right: Right, wish: Wish, by: User) -> AccessDec
         defaults={
             "account": right.account,
             "right": right.document,
-            "verdict": wish.verdict,
+            "verdict": requested.verdict,
             "note": note,
             "note_salt": salt,
             "note_commitment": commitment("note", note, salt) if note else "",
@@ -120,15 +133,15 @@ def _keep(review: AccessReview, right: Right, wish: Wish, by: User) -> AccessDec
 
 
 def _carry_out(review: AccessReview, *, by: User) -> list[str]:
-    """Revoke what is to be revoked and still holds, each in a transaction of its own."""
-    refused = []
+    """Revoke each marked grant in its own transaction and return the error messages."""
+    errors = []
     for right in reviewed(review).to_revoke:
         try:
             _revoke(right, by=by)
         except DomainError as error:
             name = right.account.display_name
-            refused.append(f"{right.title} of {name} still holds: {error.sentence}")
-    return refused
+            errors.append(f"Could not revoke {right.title} from {name}: {error.sentence}")
+    return errors
 
 
 def _revoke(right: Right, *, by: User) -> None:
@@ -138,6 +151,8 @@ def _revoke(right: Right, *, by: User) -> None:
         end_membership(right.membership, by=by)
     elif right.way == Way.PORTAL:
         granted = right.account.user_permissions.filter(content_type__app_label="catalog")
-        known = {each.value.partition(".")[2] for each in PortalPermission}
-        rest = known.intersection(granted.values_list("codename", flat=True)) - {right.role}
-        set_portal_permissions(right.account, permissions=rest, by=by)
+        global_codenames = {permission.value.partition(".")[2] for permission in PortalPermission}
+        remaining = global_codenames.intersection(granted.values_list("codename", flat=True)) - {
+            right.role
+        }
+        set_portal_permissions(right.account, permissions=remaining, by=by)

@@ -1,4 +1,4 @@
-"""Somebody is to look through who may do what in a project."""
+"""Start an access review for a project."""
 
 from datetime import datetime, timedelta
 from typing import Final
@@ -16,19 +16,18 @@ from catalog.models import Project, User
 from catalog.permissions import Permission, allowed, require
 
 USUAL: Final = timedelta(days=14)
-"""How long the owner has, unless somebody says otherwise."""
 
 
 @transaction.atomic(durable=True)
 def open_access_review(
     project: Project, *, owner: User, due_at: datetime | None = None, by: User
 ) -> AccessReview:
-    """Open a review that ``owner`` is to sign until ``due_at``.
+    """Start a review that ``owner`` must sign by ``due_at``.
 
     Raises:
-        NotPermitted: without ``manage_members`` in the project.
-        InvalidInput: the owner could not carry it out, or the date is not in the future.
-        AlreadyExists: one is open.
+        NotPermitted: ``by`` lacks ``manage_members`` in the project.
+        InvalidInput: The owner cannot manage members, or the due date is not in the future.
+        AlreadyExists: The project already has an open review.
     """
     owner = locked(owner)
     project = locked(project)
@@ -36,16 +35,19 @@ def open_access_review(
     now = timezone.now()
     due_at = due_at or now + USUAL
     if due_at <= now:
-        raise InvalidInput.of("due_at", "The date until which it is due must be in the future.")
+        raise InvalidInput.of("due_at", "The due date must be in the future.")
     if not owner.is_person or not allowed(owner, Permission.MANAGE_MEMBERS, project):
         raise InvalidInput.of(
             "owner",
-            f"{owner.username} may not give or take roles in {project.slug}, and could not carry out what "
-            "the review decides. Choose one of the project's administrators.",
+            f"{owner.username} cannot manage members of {project.slug}, so they cannot own this "
+            "review. Choose a project administrator.",
         )
-    open_one = AccessReview.objects.filter(project=project, state=AccessReviewState.OPEN).first()
-    if open_one is not None:
-        raise AlreadyExists(f"The {open_one} of {project.slug} is open; sign it first.")
+    open_review = AccessReview.objects.filter(project=project, state=AccessReviewState.OPEN).first()
+    if open_review is not None:
+        raise AlreadyExists(
+            f"Project {project.slug} already has an open review ({open_review}). Sign it before "
+            "starting another."
+        )
     review = AccessReview.objects.create(project=project, owner=owner, opened_by=by, due_at=due_at)
     record(
         AccessEvent.OPENED,

@@ -1,4 +1,4 @@
-"""The owner signs an access review: what was seen, and what was decided about it."""
+"""Sign off an access review."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -19,36 +19,34 @@ from releases.signing import clean_comment
 def sign_access_review(
     review: AccessReview, *, digest: str, comment: str = "", by: User
 ) -> AccessReview:
-    """Sign the review; from now on it never changes.
+    """Sign the review, which makes it immutable.
 
     Args:
-        digest: of what the owner saw.
+        digest: The digest of the document that the owner reviewed.
 
     Raises:
-        NotPermitted: ``by`` is not its owner, or may no longer give and take roles there.
-        WrongMoment: it is signed, something is not decided, or a revocation is not carried out.
-        AccessChanged: access is no longer what the owner saw.
+        NotPermitted: ``by`` is not the owner or can no longer manage members.
+        WrongMoment: The review is signed, or has undecided grants or pending revocations.
+        AccessChanged: Access has changed since the owner loaded the review.
     """
     project = locked(review.project)
     review = locked(review)
     comment = clean_comment(comment)
     if review.owner_id != by.pk:
-        raise NotPermitted(
-            f"The {review} is signed by its owner, {review.owner.display_name}, and by nobody else."
-        )
+        raise NotPermitted(f"Only the owner of {review}, {review.owner.display_name}, can sign it.")
     require(Permission.MANAGE_MEMBERS, by, project)
     if review.state != AccessReviewState.OPEN:
-        raise WrongMoment(f"The {review} is signed already.")
-    found = reviewed(review)
-    _ensure_complete(found)
-    if found.digest != digest:
+        raise WrongMoment(f"Cannot sign {review} because it is already signed.")
+    progress = reviewed(review)
+    _ensure_complete(progress)
+    if progress.digest != digest:
         raise AccessChanged(
-            "Who may do what has changed since you looked. Look again at what is shown now, then sign."
+            "Access has changed since you loaded this review. Check the current access, then sign again."
         )
     review.state = AccessReviewState.SIGNED
     review.signed_at = timezone.now()
     review.comment = comment
-    review.document = found.document
+    review.document = progress.document
     review.digest = digest
     review.save()
     record(
@@ -57,24 +55,25 @@ def sign_access_review(
         by=by,
         private={"comment": comment},
         digest=digest,
-        kept=len(found.access.rights),
-        revoked=len(found.revoked),
-        combinations=len(found.access.combinations),
+        kept=len(progress.access.rights),
+        revoked=len(progress.revoked),
+        combinations=len(progress.access.combinations),
         meaning="review",
     )
     return review
 
 
-def _ensure_complete(found: Reviewed) -> None:
-    if undecided := found.undecided:
+def _ensure_complete(progress: Reviewed) -> None:
+    if undecided := progress.undecided:
         first = undecided[0]
         raise WrongMoment(
-            f"{len(undecided)} of {len(found.access.rights)} rights are not decided, such as {first.title} "
-            f"of {first.account.display_name}."
+            f"{len(undecided)} of {len(progress.access.rights)} access grants have no decision, "
+            f"including {first.title} for {first.account.display_name}. Decide on all grants "
+            "before signing."
         )
-    if left := found.to_revoke:
-        first = left[0]
+    if pending := progress.to_revoke:
+        first = pending[0]
         raise WrongMoment(
-            f"{first.title} of {first.account.display_name} was to be revoked and still holds. Whoever may "
-            "take it ends it, or it is decided anew."
+            f"{first.title} for {first.account.display_name} is marked for revocation but is "
+            "still active. Remove the access or change the decision before signing."
         )

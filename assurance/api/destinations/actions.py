@@ -1,4 +1,4 @@
-"""What may be done to one destination: pause, resume, test, replay."""
+"""API actions on a streaming destination: pause, resume, test and replay."""
 
 from drf_spectacular.utils import extend_schema
 from rest_framework.generics import GenericAPIView
@@ -32,11 +32,11 @@ class DestinationPauseView(GenericAPIView[Destination]):
         extensions=TO_CHANGE,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Nothing is lost: what is recorded meanwhile is sent when it is resumed."""
-        found = changeable(request, pk)
-        why = asked_for(PauseSerializer, request)["why"]
+        """Events recorded while the destination is paused are sent when it resumes."""
+        destination = changeable(request, pk)
+        reason = asked_for(PauseSerializer, request)["why"]
         return Response(
-            shown([done(lambda: pause_destination(found.pk, why=why, by=request.user))])[0]
+            shown([done(lambda: pause_destination(destination.pk, why=reason, by=request.user))])[0]
         )
 
 
@@ -47,16 +47,18 @@ class DestinationResumeView(GenericAPIView[Destination]):
 
     @extend_schema(
         tags=["audit"],
-        summary="Go on sending to a destination",
+        summary="Resume a destination",
         operation_id="audit_destinations_resume",
         request=None,
         responses={200: DestinationSerializer},
         extensions=TO_CHANGE,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Where it stopped, and at once."""
-        found = changeable(request, pk)
-        return Response(shown([done(lambda: resume_destination(found.pk, by=request.user))])[0])
+        """Streaming continues immediately from where it stopped."""
+        destination = changeable(request, pk)
+        return Response(
+            shown([done(lambda: resume_destination(destination.pk, by=request.user))])[0]
+        )
 
 
 class DestinationReplayView(GenericAPIView[Destination]):
@@ -66,17 +68,19 @@ class DestinationReplayView(GenericAPIView[Destination]):
 
     @extend_schema(
         tags=["audit"],
-        summary="Send a part of the log again",
+        summary="Replay events to a destination",
         operation_id="audit_destinations_replay",
         request=ReplaySerializer,
         responses={202: DestinationSerializer},
         extensions=TO_CHANGE,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """From an entry that it has on; the records come under the ids that they had."""
-        found = changeable(request, pk)
+        """Starts at an entry that was already sent. Replayed records keep their original IDs."""
+        destination = changeable(request, pk)
         index = asked_for(ReplaySerializer, request)["from_index"]
-        replayed = done(lambda: replay_destination(found.pk, from_index=index, by=request.user))
+        replayed = done(
+            lambda: replay_destination(destination.pk, from_index=index, by=request.user)
+        )
         return Response(shown([replayed])[0], status=202)
 
 
@@ -87,14 +91,14 @@ class DestinationTestView(GenericAPIView[Destination]):
 
     @extend_schema(
         tags=["audit"],
-        summary="Send a test record",
+        summary="Send a test event",
         operation_id="audit_destinations_test",
         request=None,
         responses={202: DestinationSerializer},
         extensions=TO_CHANGE,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """The streamer sends it; ``test`` of the destination says what came of it."""
-        found = changeable(request, pk)
-        asked = done(lambda: ask_for_test(found.pk, by=request.user))
-        return Response(shown([asked])[0], status=202)
+        """The event is sent in the background. The destination's ``test`` field shows the result."""
+        destination = changeable(request, pk)
+        tested = done(lambda: ask_for_test(destination.pk, by=request.user))
+        return Response(shown([tested])[0], status=202)

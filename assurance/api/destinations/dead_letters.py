@@ -1,4 +1,4 @@
-"""What a destination refused for good."""
+"""API for undelivered events: those that a destination permanently rejected."""
 
 from drf_spectacular.utils import extend_schema
 from rest_framework.generics import GenericAPIView
@@ -25,15 +25,15 @@ class DeadLettersView(GenericAPIView[DeadLetter]):
 
     @extend_schema(
         tags=["audit"],
-        summary="List what a destination refused",
+        summary="List undelivered events",
         operation_id="audit_dead_letters_list",
         responses={200: DeadLetterSerializer(many=True)},
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request, pk: int) -> Response:
-        """The newest first, without those that arrived since or were dismissed."""
-        letters = visible(request, pk).dead_letters.open().order_by("-pk")
-        rows = self.paginate_queryset(letters) or []
+        """Newest first. Excludes events that were later delivered or dismissed."""
+        dead_letters = visible(request, pk).dead_letters.open().order_by("-pk")
+        rows = self.paginate_queryset(dead_letters) or []
         return self.get_paginated_response(DeadLetterSerializer(rows, many=True).data)
 
 
@@ -44,17 +44,17 @@ class SendAgainView(GenericAPIView[DeadLetter]):
 
     @extend_schema(
         tags=["audit"],
-        summary="Offer refused entries once more",
+        summary="Retry undelivered events",
         operation_id="audit_dead_letters_send_again",
         request=SendAgainSerializer,
         responses={202: SentAgainSerializer},
         extensions=TO_CHANGE,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """What is refused again stays a dead letter."""
-        found = changeable(request, pk)
+        """Events that are rejected again remain undelivered."""
+        destination = changeable(request, pk)
         indexes = asked_for(SendAgainSerializer, request).get("indexes")
-        count = done(lambda: send_again(found.pk, indexes=indexes, by=request.user))
+        count = done(lambda: send_again(destination.pk, indexes=indexes, by=request.user))
         return Response(SentAgainSerializer({"count": count}).data, status=202)
 
 
@@ -65,19 +65,19 @@ class DismissView(GenericAPIView[DeadLetter]):
 
     @extend_schema(
         tags=["audit"],
-        summary="Decide that a destination shall do without refused entries",
+        summary="Dismiss undelivered events",
         operation_id="audit_dead_letters_dismiss",
         request=DismissSerializer,
         responses={200: DismissedSerializer},
         extensions=TO_CHANGE,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """They stay in the log; the decision and its reason are an event. A replay offers them again."""
-        found = changeable(request, pk)
-        asked = asked_for(DismissSerializer, request)
+        """The events stay in the audit log and can be replayed. The dismissal and reason are audited."""
+        destination = changeable(request, pk)
+        payload = asked_for(DismissSerializer, request)
         count = done(
             lambda: dismiss_letters(
-                found.pk, indexes=asked.get("indexes"), why=asked["why"], by=request.user
+                destination.pk, indexes=payload.get("indexes"), why=payload["why"], by=request.user
             )
         )
         return Response(DismissedSerializer({"count": count}).data)

@@ -1,4 +1,4 @@
-"""Set destinations up, look at them, change them, remove them."""
+"""API to list, create, update and delete streaming destinations."""
 
 from drf_spectacular.utils import extend_schema
 from rest_framework.generics import GenericAPIView
@@ -34,33 +34,33 @@ class DestinationsView(GenericAPIView[Destination]):
 
     @extend_schema(
         tags=["audit"],
-        summary="List where the log is sent",
+        summary="List streaming destinations",
         operation_id="audit_destinations_list",
         responses={200: DestinationSerializer(many=True)},
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request) -> Response:
-        """With how far behind each is. Needs ``view_whole_audit``."""
+        """Includes each destination's lag. Requires ``view_whole_audit``."""
         ensure_may_look(request)
         rows = self.paginate_queryset(Destination.objects.order_by("-pk")) or []
         return self.get_paginated_response(shown(rows))
 
     @extend_schema(
         tags=["audit"],
-        summary="Send the log to a further place",
+        summary="Create a streaming destination",
         operation_id="audit_destinations_create",
         request=NewDestinationSerializer,
         responses={201: DestinationSerializer},
         extensions=TO_CHANGE,
     )
     def post(self, request: Request) -> Response:
-        """For administrators of the portal. The streamer begins within a second."""
+        """Requires administrator access. Streaming starts within a second."""
         ensure_may_change(request)
-        asked = asked_for(NewDestinationSerializer, request)
-        from_now = asked.pop("start", "") == "now"
-        wanted = Wanted(name=asked["name"], kind=asked["kind"]).with_changes(dict(asked))
-        made = done(lambda: create_destination(wanted, from_now=from_now, by=request.user))
-        return Response(shown([made])[0], status=201)
+        payload = asked_for(NewDestinationSerializer, request)
+        from_now = payload.pop("start", "") == "now"
+        config = Wanted(name=payload["name"], kind=payload["kind"]).with_changes(dict(payload))
+        destination = done(lambda: create_destination(config, from_now=from_now, by=request.user))
+        return Response(shown([destination])[0], status=201)
 
 
 class DestinationView(GenericAPIView[Destination]):
@@ -70,40 +70,40 @@ class DestinationView(GenericAPIView[Destination]):
 
     @extend_schema(
         tags=["audit"],
-        summary="Read a destination",
+        summary="Get a destination",
         operation_id="audit_destinations_read",
         responses={200: DestinationSerializer},
         extensions={"x-scope": "read"},
     )
     def get(self, request: Request, pk: int) -> Response:
-        """How it is, and how far behind."""
+        """Includes the destination's status and lag."""
         return Response(shown([visible(request, pk)])[0])
 
     @extend_schema(
         tags=["audit"],
-        summary="Change a destination",
+        summary="Update a destination",
         operation_id="audit_destinations_change",
         request=DestinationChangesSerializer,
         responses={200: DestinationSerializer},
         extensions=TO_CHANGE,
     )
     def patch(self, request: Request, pk: int) -> Response:
-        """What it lacks is then sent to where it is now, at once."""
-        found = changeable(request, pk)
+        """Pending events are sent immediately with the new configuration."""
+        destination = changeable(request, pk)
         changes = dict(asked_for(DestinationChangesSerializer, request))
-        changed = done(lambda: change_destination(found.pk, changes, by=request.user))
+        changed = done(lambda: change_destination(destination.pk, changes, by=request.user))
         return Response(shown([changed])[0])
 
     @extend_schema(
         tags=["audit"],
-        summary="Remove a destination",
+        summary="Delete a destination",
         operation_id="audit_destinations_remove",
         request=None,
         responses={204: None},
         extensions=TO_CHANGE,
     )
     def delete(self, request: Request, pk: int) -> Response:
-        """How far it had come is forgotten; what the place has, it keeps."""
-        found = changeable(request, pk)
-        done(lambda: remove_destination(found.pk, by=request.user))
+        """Discards the delivery position. Events that were already delivered are not affected."""
+        destination = changeable(request, pk)
+        done(lambda: remove_destination(destination.pk, by=request.user))
         return Response(status=204)

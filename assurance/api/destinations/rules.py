@@ -1,4 +1,4 @@
-"""What every call about destinations has in common: who may, what is found, how it is answered."""
+"""Permission checks, lookups and error mapping shared by the destination endpoints."""
 
 from collections.abc import Callable, Mapping
 from typing import Any, Final, TypeVar
@@ -24,7 +24,7 @@ TO_CHANGE: Final = {"x-scope": "admin"}
 
 
 class WrongMoment(APIException):
-    """It makes sense, but not now."""
+    """The action is not possible in the destination's current state."""
 
     status_code = 409
     default_code = "wrong_moment"
@@ -32,15 +32,17 @@ class WrongMoment(APIException):
 
 def ensure_may_look(request: Request) -> None:
     if not reach_of(request.user).whole:
-        raise NotFound("Where the log is sent, see those who may read the whole log.")
+        raise NotFound(
+            "Viewing streaming destinations requires permission to read the whole audit log."
+        )
 
 
 def visible(request: Request, pk: int) -> Destination:
     ensure_may_look(request)
-    found = Destination.objects.filter(pk=pk).first() if pk <= LARGEST else None
-    if found is None:
-        raise NotFound(f"There is no destination {pk}.")
-    return found
+    destination = Destination.objects.filter(pk=pk).first() if pk <= LARGEST else None
+    if destination is None:
+        raise NotFound(f"Destination {pk} does not exist.")
+    return destination
 
 
 def ensure_may_change(request: Request) -> None:
@@ -48,21 +50,21 @@ def ensure_may_change(request: Request) -> None:
 
 
 def changeable(request: Request, pk: int) -> Destination:
-    """Return what is to be changed; whoever may not is told so before anything else."""
+    """Return the destination to modify. Permission is checked before the lookup."""
     ensure_may_change(request)
     return visible(request, pk)
 
 
 def asked_for(serializer: type[serializers.Serializer[Any]], request: Request) -> dict[str, Any]:
-    asked = serializer(data=request.data)
-    asked.is_valid(raise_exception=True)
-    values: Mapping[str, Any] = asked.validated_data
+    payload = serializer(data=request.data)
+    payload.is_valid(raise_exception=True)
+    values: Mapping[str, Any] = payload.validated_data
     return dict(values)
 
 
-def done(deed: Callable[[], T]) -> T:
+def done(action: Callable[[], T]) -> T:
     try:
-        return deed()
+        return action()
     except StreamingNotAllowed as error:
         raise PermissionDenied(error.sentence) from error
     except StreamingWrongMoment as error:

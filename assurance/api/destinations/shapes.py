@@ -1,4 +1,4 @@
-"""What calls about destinations take and answer."""
+"""Serializers for streaming destinations."""
 
 from typing import Any, Final
 
@@ -14,19 +14,19 @@ from audit.streaming.wanted import LONGEST_NAME, LONGEST_URL
 
 LARGEST: Final = 2**63 - 1
 _LONGEST_FILE: Final = 100
-_SECRET: Final = "Name of a file in STREAMING_SECRETS_DIR, never its content."  # noqa: S105 -- a sentence, no secret
+_SECRET: Final = "The name of a file in STREAMING_SECRETS_DIR, not the secret itself."  # noqa: S105 -- a sentence, no secret
 
 
 class LagSerializer(serializers.Serializer[Any]):
-    """How far behind the signed log it is."""
+    """How far the destination is behind the signed log."""
 
     entries = serializers.IntegerField()
-    seconds = serializers.FloatField(help_text="Age of the oldest entry that it lacks.")
+    seconds = serializers.FloatField(help_text="Age of the oldest entry that has not been sent.")
     dead_letters = serializers.IntegerField()
 
 
 class TestSerializer(serializers.Serializer[Any]):
-    """The last test record."""
+    """The most recent test event."""
 
     asked_at = serializers.DateTimeField(source="test_asked_at", allow_null=True)
     done_at = serializers.DateTimeField(source="test_done_at", allow_null=True)
@@ -35,7 +35,7 @@ class TestSerializer(serializers.Serializer[Any]):
 
 
 class DestinationSerializer(serializers.Serializer[Any]):
-    """A destination. Of a webhook's address only the host is shown: its path may be a secret."""
+    """A streaming destination. Only a webhook's host is shown, because its path may be secret."""
 
     id = serializers.IntegerField()
     name = serializers.CharField()
@@ -50,27 +50,31 @@ class DestinationSerializer(serializers.Serializer[Any]):
     key_file = serializers.CharField()
     is_paused = serializers.BooleanField()
     paused_because = serializers.CharField()
-    next_index = serializers.IntegerField(help_text="Every entry below it was acknowledged.")
+    next_index = serializers.IntegerField(
+        help_text="All entries before this index have been acknowledged."
+    )
     delivered = serializers.IntegerField()
     delivered_at = serializers.DateTimeField(allow_null=True)
-    failures = serializers.IntegerField(help_text="Calls in a row that came to nothing.")
-    trouble = serializers.CharField(help_text="Why the last one did; empty if it did not.")
+    failures = serializers.IntegerField(help_text="Number of consecutive failed deliveries.")
+    trouble = serializers.CharField(
+        help_text="The last delivery error. Empty if the last delivery succeeded."
+    )
     not_before = serializers.DateTimeField(allow_null=True)
     test = TestSerializer(source="*")
     lag = serializers.SerializerMethodField()
 
     @extend_schema_field(LagSerializer)
     def get_lag(self, destination: Destination) -> Any:
-        """Return the lag, which the view looked up for all rows at once."""
-        behind: dict[int, Lag] = self.context["lags"]
-        return LagSerializer(behind.get(destination.pk, Lag())).data
+        """Return the lag that the view prefetched for all rows."""
+        lag_by_id: dict[int, Lag] = self.context["lags"]
+        return LagSerializer(lag_by_id.get(destination.pk, Lag())).data
 
 
 class _SetUpSerializer(Strict):
     format = serializers.ChoiceField(RecordFormat.choices, required=False)
     layout = serializers.ChoiceField(BodyLayout.choices, required=False)
     url = serializers.CharField(
-        required=False, allow_blank=True, max_length=LONGEST_URL, help_text="Of a webhook."
+        required=False, allow_blank=True, max_length=LONGEST_URL, help_text="The webhook URL."
     )
     host = serializers.CharField(required=False, allow_blank=True, max_length=253)
     port = serializers.IntegerField(
@@ -78,10 +82,13 @@ class _SetUpSerializer(Strict):
         allow_null=True,
         min_value=1,
         max_value=65_535,
-        help_text="6514 unless told.",
+        help_text="Defaults to 6514.",
     )
     file_name = serializers.CharField(
-        required=False, allow_blank=True, max_length=_LONGEST_FILE, help_text="In STREAMING_ROOT."
+        required=False,
+        allow_blank=True,
+        max_length=_LONGEST_FILE,
+        help_text="A file name in STREAMING_ROOT.",
     )
     signing_secret = serializers.CharField(
         required=False, allow_blank=True, max_length=_LONGEST_FILE, help_text=_SECRET
@@ -101,39 +108,39 @@ class _SetUpSerializer(Strict):
 
 
 class NewDestinationSerializer(_SetUpSerializer):
-    """A destination to set up: ``url`` for a webhook, ``host`` for syslog, ``file_name`` for a file."""
+    """A new destination. Set ``url`` for a webhook, ``host`` for syslog or ``file_name`` for a file."""
 
     name = serializers.CharField(max_length=LONGEST_NAME)
     kind = serializers.ChoiceField(DestinationKind.choices)
     start = serializers.ChoiceField(
         ["beginning", "now"],
         required=False,
-        help_text="`beginning`, with the log's first entry, unless told.",
+        help_text="Defaults to `beginning`, the first entry of the log.",
     )
 
 
 class DestinationChangesSerializer(_SetUpSerializer):
-    """What is to change; what is not named stays. The kind never changes."""
+    """The fields to update. Omitted fields are unchanged, and the kind cannot be changed."""
 
     name = serializers.CharField(max_length=LONGEST_NAME, required=False)
 
 
 class PauseSerializer(Strict):
-    """Why nothing is to be sent."""
+    """The reason for pausing."""
 
     why = serializers.CharField(max_length=LONGEST_REASON)
 
 
 class ReplaySerializer(Strict):
-    """From where the log is to be sent again."""
+    """The position to replay from."""
 
     from_index = serializers.IntegerField(
-        min_value=0, max_value=LARGEST, help_text="The index of the first entry that is sent again."
+        min_value=0, max_value=LARGEST, help_text="The index of the first entry to resend."
     )
 
 
 class SendAgainSerializer(Strict):
-    """Which dead letters; all of them unless told."""
+    """The undelivered events to retry. Defaults to all."""
 
     indexes = serializers.ListField(
         child=serializers.IntegerField(min_value=0, max_value=LARGEST),
@@ -144,25 +151,25 @@ class SendAgainSerializer(Strict):
 
 
 class SentAgainSerializer(serializers.Serializer[Any]):
-    """How many are sent again."""
+    """The number of events queued for retry."""
 
     count = serializers.IntegerField()
 
 
 class DismissSerializer(SendAgainSerializer):
-    """Which dead letters, all of them unless told, and why the place shall do without them."""
+    """The undelivered events to dismiss (all by default) and the reason."""
 
     why = serializers.CharField(max_length=LONGEST_REASON)
 
 
 class DismissedSerializer(serializers.Serializer[Any]):
-    """How many were dismissed."""
+    """The number of dismissed events."""
 
     count = serializers.IntegerField()
 
 
 class DeadLetterSerializer(serializers.Serializer[Any]):
-    """An entry that the destination refused for good."""
+    """An entry that the destination permanently rejected."""
 
     index = serializers.IntegerField()
     type = serializers.CharField(source="event_type")

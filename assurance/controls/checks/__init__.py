@@ -1,4 +1,4 @@
-"""What the records show of controls, by the app whose records they are."""
+"""Compliance checks, grouped by the app whose tables they query."""
 
 from collections.abc import Mapping, Sequence
 from functools import cache
@@ -17,23 +17,25 @@ SOURCES: Final[Sequence[CheckSource]] = (
 
 @cache
 def all_checks() -> Mapping[str, Check]:
-    """Return every check by its name."""
+    """Return all checks by name."""
     return {check.name: check for source in SOURCES for check in source.checks}
 
 
 def shared_parts(checks: Sequence[Check]) -> list[str]:
-    """Return the common table expressions that these checks read from."""
-    wanted = {part for check in checks for part in check.needs}
+    """Return the common table expressions that the checks need."""
+    needed = {part for check in checks for part in check.needs}
     return [
         f"{name} AS MATERIALIZED ({sql})"
         for source in SOURCES
         for name, sql in source.shared.items()
-        if name in wanted
+        if name in needed
     ]
 
 
 def rows_of(check: Check) -> str:
-    """Return the check's whole SQL: each of its cases, in the order of their times."""
+    """Return standalone SQL that lists all of the check's records in time order."""
     parts = shared_parts([check])
-    before = f"WITH {', '.join(parts)}\n" if parts else ""
-    return f'{before}SELECT {", ".join(COLUMNS)} FROM ({check.sql}) c ORDER BY at, id COLLATE "C"'
+    with_clause = f"WITH {', '.join(parts)}\n" if parts else ""
+    return (
+        f'{with_clause}SELECT {", ".join(COLUMNS)} FROM ({check.sql}) c ORDER BY at, id COLLATE "C"'
+    )

@@ -1,7 +1,7 @@
-"""What deployments show of controls; see assurance.controls.check.
+"""Compliance checks on deployments.
 
-A change counts in the period in which carrying it out began: the population that auditors draw from is
-what reached an environment, not what was asked for.
+A change belongs to the period in which its deployment started, because auditors sample deployed
+changes rather than requested ones.
 """
 
 from typing import Final
@@ -47,15 +47,15 @@ WHERE {own_change.COUNTS.format("a")}
 
 _SIGNED_FIRST: Final = """
 SELECT 'change-request' AS about, s.number::text AS id, s.label, s.at, max(s.given_at) <= s.at AS holds,
-    'A signature that counts was given after the work had begun.' AS why, 1::bigint AS cases
+    'An approval was given after deployment started.' AS why, 1::bigint AS cases
 FROM standing s GROUP BY s.number, s.label, s.at
 """
 
-_LETS_THROUGH: Final = ", ".join(f"'{each}'" for each in GateVerdict if each.lets_through)
+_LETS_THROUGH: Final = ", ".join(f"'{verdict}'" for verdict in GateVerdict if verdict.lets_through)
 
 _GATES: Final = f"""
 SELECT c.about, c.key AS id, c.label, c.at, bool_and(g.outcome IN ({_LETS_THROUGH})) AS holds,
-    'A gate did not let it through: ' || coalesce(min(g.name)
+    'A gate did not pass: ' || coalesce(min(g.name)
         FILTER (WHERE g.outcome NOT IN ({_LETS_THROUGH})), '') AS why, 1::bigint AS cases
 FROM changes c JOIN releases_gateresult g ON g.change_request_id = c.number
 GROUP BY c.about, c.key, c.label, c.at
@@ -63,7 +63,7 @@ GROUP BY c.about, c.key, c.label, c.at
 
 _EVIDENCE: Final = f"""
 SELECT c.about, c.key AS id, c.label, c.at, bool_and(e.found) AS holds,
-    'Nobody reported anything about ' || coalesce(min(a.name) FILTER (WHERE NOT e.found), '') AS why,
+    'No evidence was uploaded for ' || coalesce(min(a.name) FILTER (WHERE NOT e.found), '') AS why,
     1::bigint AS cases
 FROM changes c
     JOIN releases_releaseitem i ON i.release_id = c.release_id
@@ -80,7 +80,7 @@ GROUP BY c.about, c.key, c.label, c.at
 _BOUND: Final = """
 SELECT c.about, c.key AS id, c.label, c.at,
     c.policy_version_id IS NOT NULL AND c.statement_id IS NOT NULL AS holds,
-    'It names no policy version, or no statement that was signed.' AS why, 1::bigint AS cases
+    'The change has no policy version or no approval statement.' AS why, 1::bigint AS cases
 FROM changes c
 """
 
@@ -91,7 +91,7 @@ SELECT c.about, c.key AS id, c.label, c.at,
         JOIN catalog_environment en ON en.id = d.environment_id
         WHERE cr.release_id = c.release_id AND en.project_id = c.project_id
             AND en.position < c.position AND d.state = 'succeeded' AND d.finished_at <= c.at) AS holds,
-    'The release was not carried out in an earlier environment first.' AS why, 1::bigint AS cases
+    'The release was not deployed to an earlier environment first.' AS why, 1::bigint AS cases
 FROM changes c WHERE c.tier = 'production' AND c.kind = 'promotion'
 """
 
@@ -101,7 +101,7 @@ SELECT 'change-request' AS about, c.number::text AS id, 'CR-' || c.number AS lab
         AND e.type IN (
             'releases.deployed', 'releases.failed', 'releases.errored', 'releases.aborted_by_freeze'
         )) AS holds,
-    'The log does not say how it ended.' AS why, 1::bigint AS cases
+    'The audit log has no outcome for this deployment.' AS why, 1::bigint AS cases
 FROM carried c WHERE c.state IN ('succeeded', 'failed', 'errored')
 """
 
@@ -116,7 +116,7 @@ SELECT 'change-request' AS about, c.number::text AS id, 'CR-' || c.number AS lab
         JOIN catalog_artifact a ON a.id = v.artifact_id AND step.record -> 'artifacts' ? a.name
         WHERE d.id = c.deployment AND {MODEL_VERIFICATION_SQL} = 'digest_unverified'
     ) AS holds,
-    'What runs was not compared with what was approved.' AS why, 1::bigint AS cases
+    'The live state was not verified against the approved release.' AS why, 1::bigint AS cases
 FROM carried c JOIN deployments_deploymentstep s ON s.deployment_id = c.deployment AND s.verb = 'verify'
 WHERE c.state = 'succeeded'
 GROUP BY c.deployment, c.number, c.started_at
@@ -135,7 +135,7 @@ WHERE a.kind = 'model' AND c.tier = 'production'
 _VALIDATED: Final = """
 SELECT m.about, m.key AS id, m.label, m.at,
     EXISTS (SELECT FROM standing s WHERE s.number = m.number AND 'validator' = ANY(s.roles)) AS holds,
-    'No validator signed for ' || m.model || '.' AS why, 1::bigint AS cases
+    'No validator approved ' || m.model || '.' AS why, 1::bigint AS cases
 FROM models m
 """
 
@@ -144,7 +144,7 @@ SELECT m.about, m.key AS id, m.label, m.at,
     EXISTS (SELECT FROM releases_evidence e
         WHERE e.artifact_version_id = ANY ({labels_sql("m.version_id")})
         AND e.kind = 'metrics' AND e.outcome = 'pass' AND e.added_at <= m.at) AS holds,
-    m.model || ' was put there without measured metrics.' AS why, 1::bigint AS cases
+    m.model || ' was deployed without evaluation metrics.' AS why, 1::bigint AS cases
 FROM models m
 """
 
@@ -155,7 +155,7 @@ SELECT m.about, m.key AS id, m.label, m.at,
             AND v.saved_by_id <> r.reviewed_by_id
         JOIN releases_modelcard c ON c.id = v.card_id
         WHERE c.artifact_version_id = m.version_id AND r.reviewed_at <= m.at) AS holds,
-    m.model || ' was put there without a model card that somebody had reviewed.' AS why,
+    m.model || ' was deployed without a reviewed model card.' AS why,
     1::bigint AS cases
 FROM models m
 """
@@ -167,7 +167,7 @@ SELECT m.about, m.key AS id, m.label, m.at,
     OR EXISTS (SELECT FROM releases_evidence e
         WHERE (e.artifact_version_id = ANY ({labels_sql("m.version_id")}) OR e.release_id = m.release_id)
         AND e.kind IN ('datasets', 'dvc') AND e.outcome IN ('pass', 'fail') AND e.added_at <= m.at) AS holds,
-    'Neither its run nor a report names the data on which ' || m.model || ' was trained.' AS why,
+    'No run or evidence identifies the data on which ' || m.model || ' was trained.' AS why,
     1::bigint AS cases
 FROM models m
 """
@@ -188,8 +188,8 @@ SOURCE: Final = CheckSource(
         production_approved.STANDARD_CHANGES,
         Check(
             name="signed-before-deployment",
-            title="Every signature that counts was given before the work began",
-            cases="changes carried out",
+            title="Every valid approval was given before deployment started",
+            cases="deployed changes",
             source=(*_TABLES, "releases_approval"),
             sql=_SIGNED_FIRST,
             needs=("carried", "changes", "standing"),
@@ -198,31 +198,31 @@ SOURCE: Final = CheckSource(
         own_change.OF_MAKERS,
         Check(
             name="gates-let-through",
-            title="Every gate of the policy let the change through",
-            cases="changes carried out",
+            title="Every policy gate passed or was waived",
+            cases="deployed changes",
             source=(*_TABLES, "releases_gateresult"),
             sql=_GATES,
             needs=("carried", "changes"),
         ),
         Check(
             name="evidence-attached",
-            title="Reports were there about everything in the release before it was carried out",
-            cases="changes carried out",
+            title="Every artifact in the release had evidence before deployment",
+            cases="deployed changes",
             source=(*_TABLES, "releases_evidence"),
             sql=_EVIDENCE,
             needs=("carried", "changes"),
         ),
         Check(
             name="bound-to-what-was-signed",
-            title="Every change names the policy version and the statement under which it was signed",
-            cases="changes carried out",
+            title="Every change references its policy version and approval statement",
+            cases="deployed changes",
             source=(*_TABLES, "releases_statement"),
             sql=_BOUND,
             needs=("carried", "changes"),
         ),
         Check(
             name="tried-before-production",
-            title="What went to production had run in an earlier environment",
+            title="Releases were deployed to an earlier environment before production",
             cases="promotions to production",
             source=_TABLES,
             sql=_TRIED,
@@ -230,16 +230,16 @@ SOURCE: Final = CheckSource(
         ),
         Check(
             name="outcomes-recorded",
-            title="The log says how every deployment ended",
-            cases="deployments that ended",
+            title="The outcome of every deployment is in the audit log",
+            cases="finished deployments",
             source=(*_TABLES, "audit_event"),
             sql=_ENDED,
             needs=("carried",),
         ),
         Check(
             name="digests-compared",
-            title="What runs was compared by digest with what was approved",
-            cases="deployments on clusters",
+            title="Deployed digests were verified against the approved release",
+            cases="cluster deployments",
             source=("deployments_deployment", "deployments_deploymentstep"),
             sql=_COMPARED,
             needs=("carried",),
@@ -247,32 +247,32 @@ SOURCE: Final = CheckSource(
         emergency_reviewed.CHECK,
         Check(
             name="models-validated",
-            title="A validator signed every model before production",
-            cases="models put into production",
+            title="A validator approved every model before production",
+            cases="models deployed to production",
             source=(*_TABLES, "releases_approval"),
             sql=_VALIDATED,
             needs=("carried", "changes", "standing", "models"),
         ),
         Check(
             name="models-measured",
-            title="Every model went to production with measured metrics",
-            cases="models put into production",
+            title="Every production model had evaluation metrics",
+            cases="models deployed to production",
             source=(*_TABLES, "releases_evidence"),
             sql=_MEASURED,
             needs=("carried", "changes", "models"),
         ),
         Check(
             name="models-data-named",
-            title="Every model went to production with the data named that it was trained on",
-            cases="models put into production",
+            title="Every production model had documented training data",
+            cases="models deployed to production",
             source=(*_TABLES, "models_registry_modelversion", "releases_evidence"),
             sql=_DATA_NAMED,
             needs=("carried", "changes", "models"),
         ),
         Check(
             name="models-described",
-            title="Every model went to production with a complete card that somebody else had reviewed",
-            cases="models put into production",
+            title="Every production model had a complete, independently reviewed model card",
+            cases="models deployed to production",
             source=(*_TABLES, "releases_modelcard", "releases_cardrevision", "releases_cardreview"),
             sql=_CARDED,
             needs=("carried", "changes", "models"),

@@ -1,4 +1,4 @@
-"""What policies and signatures show of controls; see assurance.controls.check."""
+"""Compliance checks on policies, approvals and access reviews."""
 
 import json
 from typing import Final
@@ -9,7 +9,7 @@ from assurance.in_environment import IN_ENVIRONMENT
 from releases.policy_presets import known_presets
 
 REVIEWED_WITHIN_DAYS: Final = 92
-"""A quarter: a project whose access nobody looked through for longer is an exception, a new one is not."""
+"""One quarter. A project is an exception if it has gone longer without an access review."""
 
 _ACTIVATIONS: Final = f"""
 SELECT a.id, a.activated_at, a.activated_by_id, p.slug || '/' || en.name AS place,
@@ -28,7 +28,7 @@ _RECORDED: Final = """
 SELECT 'environment' AS about, a.place AS id, a.policy || ' in ' || a.place AS label, a.activated_at AS at,
     EXISTS (SELECT FROM audit_event e WHERE e.stream = a.stream AND e.type = 'releases.policy_activated'
         AND e.facts #>> '{data,policy}' = a.policy AND e.facts #>> '{data,digest}' = a.digest) AS holds,
-    'The log does not say who put it in force.' AS why, 1::bigint AS cases
+    'The audit log has no event for this activation.' AS why, 1::bigint AS cases
 FROM activations a
 """
 
@@ -42,7 +42,7 @@ _BY_OTHERS: Final = f"""
 SELECT 'environment' AS about, a.place AS id, a.policy || ' in ' || a.place AS label, a.activated_at AS at,
     a.activated_by_id <> a.created_by_id OR a.document - 'requires' IN (
         SELECT jsonb_array_elements(convert_from(decode('{_PRESETS}', 'hex'), 'UTF8')::jsonb)) AS holds,
-    'Whoever wrote this version also put it in force.' AS why, 1::bigint AS cases
+    'The author of this policy version also activated it.' AS why, 1::bigint AS cases
 FROM activations a
 """
 
@@ -51,7 +51,7 @@ SELECT 'environment' AS about, p.slug || '/' || en.name AS id, p.slug || '/' || 
     en.created_at AS at,
     EXISTS (SELECT FROM releases_policyactivation a
         WHERE a.environment_id = en.id AND a.ended_at IS NULL) AS holds,
-    'No policy is in force there. Nothing can be carried out without one.' AS why, 1::bigint AS cases
+    'The environment has no active policy, so nothing can be deployed to it.' AS why, 1::bigint AS cases
 FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id
 WHERE {IN_PROJECTS.format("p.slug")} AND {IN_ENVIRONMENT}
 """
@@ -85,13 +85,13 @@ SELECT 'change-request' AS about, s.number::text AS id, 'CR-' || s.number AS lab
             AND e.facts #>> '{data,approval}' = s.id::text
             AND e.facts #>> '{data,statement_digest}' = s.digest
             AND e.actor = s.pseudonym) AS holds,
-    'Name, time, meaning and what was signed are not together in the log.' AS why, 1::bigint AS cases
+    'No audit event matches the approver and statement of this approval.' AS why, 1::bigint AS cases
 FROM signatures s
 """
 
 _BY_PEOPLE: Final = """
 SELECT 'change-request' AS about, s.number::text AS id, 'CR-' || s.number AS label, s.given_at AS at,
-    s.kind = 'person' AS holds, 'It was signed by an account that is no person''s.' AS why,
+    s.kind = 'person' AS holds, 'The approval was not given by a human user.' AS why,
     1::bigint AS cases
 FROM signatures s
 """
@@ -99,7 +99,7 @@ FROM signatures s
 _REASONS: Final = f"""
 SELECT 'change-request' AS about, cr.number::text AS id, 'CR-' || cr.number AS label,
     cr.requested_at AS at, btrim(cr.reason) <> '' AS holds,
-    'It does not say why the change was asked for.' AS why, 1::bigint AS cases
+    'The change request has no reason.' AS why, 1::bigint AS cases
 FROM releases_changerequest cr
     JOIN catalog_project p ON p.id = cr.project_id
     JOIN catalog_environment en ON en.id = cr.environment_id
@@ -116,7 +116,7 @@ SELECT 'project' AS about, p.slug AS id, p.slug AS label, p.created_at AS at,
         AND e.recorded_at < coalesce(%(until)s::timestamptz, 'infinity')
         AND e.recorded_at > least(coalesce(%(until)s::timestamptz, 'infinity'), clock_timestamp())
             - interval '{REVIEWED_WITHIN_DAYS} days') AS holds,
-    'Nobody signed a review of who may do what there in the last {REVIEWED_WITHIN_DAYS} days.' AS why,
+    'No access review was signed in the last {REVIEWED_WITHIN_DAYS} days.' AS why,
     1::bigint AS cases
 FROM catalog_project p WHERE {IN_PROJECTS.format("p.slug")}
 """
@@ -126,23 +126,23 @@ SOURCE: Final = CheckSource(
     checks=(
         Check(
             name="policies-activated-by-event",
-            title="Every policy was put in force by an event that names its version and digest",
-            cases="policies put in force",
+            title="Every policy activation is in the audit log with its version and digest",
+            cases="policy activations",
             source=("releases_policyactivation", "releases_policyversion", "audit_event"),
             sql=_RECORDED,
             needs=("activations",),
         ),
         Check(
             name="policies-activated-by-others",
-            title="Nobody put a policy in force that they wrote",
-            cases="policies put in force",
+            title="No user activated a policy version that they wrote",
+            cases="policy activations",
             source=("releases_policyactivation", "releases_policyversion"),
             sql=_BY_OTHERS,
             needs=("activations",),
         ),
         Check(
             name="environments-governed",
-            title="A policy is in force in every environment",
+            title="Every environment has an active policy",
             cases="environments",
             source=("catalog_environment", "releases_policyactivation"),
             sql=_GOVERNED,
@@ -157,30 +157,30 @@ SOURCE: Final = CheckSource(
         ),
         Check(
             name="signatures-complete",
-            title="Every signature is in the log with its name, time, meaning and what was signed",
-            cases="signatures",
+            title="Every approval is in the audit log with its name, time, meaning and approval statement",
+            cases="approvals",
             source=("releases_approval", "releases_statement", "audit_event"),
             sql=_MANIFEST,
             needs=("signatures",),
         ),
         Check(
             name="signed-by-people",
-            title="Only people signed",
-            cases="signatures",
+            title="All approvals were given by human users",
+            cases="approvals",
             source=("releases_approval", "catalog_user"),
             sql=_BY_PEOPLE,
             needs=("signatures",),
         ),
         Check(
             name="access-reviewed",
-            title="Who may do what was reviewed and signed in the last quarter",
+            title="Access was reviewed and signed off in the last quarter",
             cases="projects",
             source=("catalog_project", "audit_event"),
             sql=_REVIEWED,
         ),
         Check(
             name="reasons-given",
-            title="Every change request says why",
+            title="Every change request has a reason",
             cases="change requests",
             source=("releases_changerequest",),
             sql=_REASONS,

@@ -1,1 +1,1 @@
-"""What administrators do with destinations: one file for each verb."""
+"""Administrator actions on streaming destinations, one per module."""

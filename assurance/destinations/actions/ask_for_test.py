@@ -1,4 +1,4 @@
-"""Have a record sent that is no entry of the log."""
+"""Send a test event that is not part of the audit log."""
 
 from typing import Any
 
@@ -15,17 +15,17 @@ from audit.streaming.models import Destination
 
 @transaction.atomic(durable=True)
 def ask_for_test(pk: int, *, by: Any) -> Destination:
-    """Let the streamer send a test record, also to what is paused; ``test_result`` says what came of it.
+    """Queue a test event, even for a paused destination. The outcome goes to ``test_result``.
 
     Raises:
-        StreamingNotAllowed: the account does not administer the portal.
-        StreamingWrongMoment: a test record waits already, or the destination is gone.
+        StreamingNotAllowed: ``by`` is not an administrator.
+        StreamingWrongMoment: A test is already queued, or the destination was deleted.
     """
     destination = lock_destination(pk)
     ensure_may_stream(by)
     if destination.test_asked_at is not None:
         raise StreamingWrongMoment(
-            "A test record waits to be sent already. If it waits for long: does the streamer run?"
+            "A test event is already queued. If it is not sent soon, check that the streamer is running."
         )
     destination.test_asked_at = timezone.now()
     destination.test_done_at = destination.test_succeeded = None

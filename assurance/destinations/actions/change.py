@@ -1,4 +1,4 @@
-"""Change where a destination is or what it gets."""
+"""Update a destination's configuration."""
 
 from typing import Any
 
@@ -15,12 +15,12 @@ from audit.streaming.wanted import Wanted
 
 @transaction.atomic(durable=True)
 def change_destination(pk: int, changes: dict[str, Any], *, by: Any) -> Destination:
-    """Change some fields; the cursor stays, and the destination is tried at once.
+    """Update the given fields and reset the backoff. The cursor does not move.
 
     Raises:
-        StreamingNotAllowed: the account does not administer the portal.
-        StreamingRefused: the set-up would make no sense, or its name is taken.
-        StreamingWrongMoment: the destination is gone.
+        StreamingNotAllowed: ``by`` is not an administrator.
+        StreamingRefused: The configuration is invalid or the name is taken.
+        StreamingWrongMoment: The destination was deleted.
     """
     destination = lock_destination(pk)
     ensure_may_stream(by)

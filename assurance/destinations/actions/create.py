@@ -1,4 +1,4 @@
-"""Let the log be sent to a further place."""
+"""Create a streaming destination."""
 
 from typing import Any
 
@@ -17,36 +17,36 @@ from audit.streaming.wanted import Wanted
 
 @transaction.atomic(durable=True)
 def create_destination(wanted: Wanted, *, from_now: bool = False, by: Any) -> Destination:
-    """Let the log be sent there; the streamer begins within a second.
+    """Create a destination. Streaming starts within a second.
 
     Args:
-        wanted: how it is set up.
-        from_now: begin behind what is signed already; otherwise at the first entry.
-        by: an account that administers the portal.
+        from_now: Start after the entries that are already signed, not at the first entry.
 
     Raises:
-        StreamingNotAllowed: it does not.
-        StreamingRefused: the set-up makes no sense, or its name is taken.
-        StreamingWrongMoment: there are enough destinations.
+        StreamingNotAllowed: ``by`` is not an administrator.
+        StreamingRefused: The configuration is invalid or the name is taken.
+        StreamingWrongMoment: The destination limit is reached.
     """
     ensure_may_stream(by)
-    made = wanted.checked()
+    validated = wanted.checked()
     if Destination.objects.count() >= MOST_DESTINATIONS:
         raise StreamingWrongMoment(
-            f"There are {MOST_DESTINATIONS} destinations, and no more are kept. Remove one first."
+            f"The limit of {MOST_DESTINATIONS} destinations is reached. Remove one first."
         )
-    refuse_taken(made)
+    refuse_taken(validated)
     origin, signed = present_log()
     try:
         with transaction.atomic():
             destination = Destination.objects.create(
-                **made.values,
+                **validated.values,
                 created_by=by,
                 origin=origin,
                 next_index=signed if from_now else 0,
             )
     except IntegrityError as error:
-        raise StreamingRefused("Another destination has this name.", field="name") from error
+        raise StreamingRefused(
+            "A destination with this name already exists.", field="name"
+        ) from error
     record(
         StreamEvent.CREATED,
         subject=destination,

@@ -1,4 +1,4 @@
-"""Decide that a place shall do without entries that it refused."""
+"""Dismiss undelivered events."""
 
 from collections.abc import Collection
 from typing import Any
@@ -17,46 +17,44 @@ from audit.streaming.errors import StreamingRefused, StreamingWrongMoment
 
 @transaction.atomic(durable=True)
 def dismiss_letters(pk: int, *, indexes: Collection[int] | None = None, why: str, by: Any) -> int:
-    """Take dead letters off the list, and out of the alarm; the entries stay in the log.
+    """Dismiss undelivered events and return their number.
+
+    They no longer trigger the alert, and they remain in the audit log.
 
     Args:
-        pk: of the destination.
-        indexes: of the leaves; None for all.
-        why: for whoever asks later; beside the event, not in it.
-        by: an account that administers the portal.
-
-    Returns:
-        How many they were.
+        pk: The destination's ID.
+        indexes: The leaf indexes to dismiss, or None for all.
+        why: The reason, stored as a private field of the audit event.
 
     Raises:
-        StreamingNotAllowed: it does not.
-        StreamingRefused: there is no reason.
-        StreamingWrongMoment: one of them is no dead letter or waits to be sent again, or the destination
-            is gone.
+        StreamingNotAllowed: ``by`` is not an administrator.
+        StreamingRefused: The reason is empty or too long.
+        StreamingWrongMoment: An entry is not undelivered or is queued for retry, or the
+            destination was deleted.
     """
     destination = lock_destination(pk)
     ensure_may_stream(by)
     reason = why.strip()
     if not 0 < len(reason) <= LONGEST_REASON:
-        raise StreamingRefused(f"Say why, in 1 to {LONGEST_REASON} characters.", field="why")
-    letters = destination.dead_letters.open().filter(again_at=None)
+        raise StreamingRefused(f"Enter a reason of 1 to {LONGEST_REASON} characters.", field="why")
+    dead_letters = destination.dead_letters.open().filter(again_at=None)
     if indexes is not None:
-        letters = letters.filter(index__in=indexes)
-    chosen = list(letters.order_by("index").values_list("index", flat=True))
-    if not chosen or (indexes is not None and set(chosen) != set(indexes)):
+        dead_letters = dead_letters.filter(index__in=indexes)
+    selected = list(dead_letters.order_by("index").values_list("index", flat=True))
+    if not selected or (indexes is not None and set(selected) != set(indexes)):
         raise StreamingWrongMoment(
-            "Not all of these entries are dead letters that wait for a decision: look at the list again."
+            "Some of these events are no longer undelivered or are queued for retry. Reload the list."
         )
-    letters.update(dismissed_at=timezone.now())
+    dead_letters.update(dismissed_at=timezone.now())
     record(
         StreamEvent.DISMISSED,
         subject=destination,
         by=by,
         private={"why": reason},
-        what=f"entry {chosen[0]}" if len(chosen) == 1 else f"{len(chosen)} entries",
-        count=len(chosen),
-        first=chosen[0],
-        last=chosen[-1],
-        indexes=chosen[:MOST_NAMED],
+        what=f"entry {selected[0]}" if len(selected) == 1 else f"{len(selected)} entries",
+        count=len(selected),
+        first=selected[0],
+        last=selected[-1],
+        indexes=selected[:MOST_NAMED],
     )
-    return len(chosen)
+    return len(selected)

@@ -1,14 +1,14 @@
-"""Hold a destination's row until the end of the transaction."""
+"""Row locking for destinations."""
 
 from audit.streaming.errors import StreamingWrongMoment
 from audit.streaming.models import Destination
 
 
 def lock_destination(pk: int) -> Destination:
-    """Return the destination, locked.
+    """Lock the destination until the end of the transaction and return it.
 
     Raises:
-        StreamingWrongMoment: it is gone.
+        StreamingWrongMoment: The destination was deleted.
     """
     destination = Destination.objects.select_for_update().filter(pk=pk).first()
     if destination is None:

@@ -1,4 +1,4 @@
-"""Send nothing more to a destination for now."""
+"""Pause a streaming destination."""
 
 from typing import Any
 
@@ -16,20 +16,20 @@ LONGEST_REASON = 500
 
 @transaction.atomic(durable=True)
 def pause_destination(pk: int, *, why: str, by: Any) -> Destination:
-    """Pause it; a batch on its way still arrives. What is recorded meanwhile is sent when it is resumed.
+    """Pause the destination. A batch in flight still completes, and no events are lost.
 
     Raises:
-        StreamingNotAllowed: the account does not administer the portal.
-        StreamingRefused: there is no reason.
-        StreamingWrongMoment: it is paused already, or gone.
+        StreamingNotAllowed: ``by`` is not an administrator.
+        StreamingRefused: The reason is empty or too long.
+        StreamingWrongMoment: The destination is already paused or was deleted.
     """
     destination = lock_destination(pk)
     ensure_may_stream(by)
     reason = why.strip()
     if not 0 < len(reason) <= LONGEST_REASON:
-        raise StreamingRefused(f"Say why, in 1 to {LONGEST_REASON} characters.", field="why")
+        raise StreamingRefused(f"Enter a reason of 1 to {LONGEST_REASON} characters.", field="why")
     if destination.is_paused:
-        raise StreamingWrongMoment(f"The {destination} is paused already.")
+        raise StreamingWrongMoment(f"The {destination} is already paused.")
     destination.is_paused, destination.paused_because = True, reason
     destination.save(update_fields=["is_paused", "paused_because"])
     record(

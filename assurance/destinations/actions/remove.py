@@ -1,4 +1,4 @@
-"""Send the log to a place no more."""
+"""Remove a streaming destination."""
 
 from typing import Any
 
@@ -13,11 +13,11 @@ from audit.record import record
 
 @transaction.atomic(durable=True)
 def remove_destination(pk: int, *, by: Any) -> None:
-    """Remove a destination and its dead letters; what it has, it keeps.
+    """Delete a destination and its list of undelivered events.
 
     Raises:
-        StreamingNotAllowed: the account does not administer the portal.
-        StreamingWrongMoment: it is gone already.
+        StreamingNotAllowed: ``by`` is not an administrator.
+        StreamingWrongMoment: The destination was already deleted.
     """
     destination = lock_destination(pk)
     ensure_may_stream(by)

@@ -1,4 +1,4 @@
-"""Have a part of the log sent once more."""
+"""Resend part of the audit log to a destination."""
 
 from typing import Any
 
@@ -15,26 +15,22 @@ from audit.streaming.models import Destination
 
 @transaction.atomic(durable=True)
 def replay_destination(pk: int, *, from_index: int, by: Any) -> Destination:
-    """Put the cursor back, and send from there; the records come under the ids that they had.
+    """Rewind the cursor to ``from_index``. Replayed records keep their original IDs.
 
-    A streamer that is sending loses its lease: what it sends just now does not move the cursor.
-
-    Args:
-        pk: of the destination.
-        from_index: the first entry that is sent again.
-        by: an account that administers the portal.
+    An active streamer loses its lease, so its batch in flight cannot move the cursor.
 
     Raises:
-        StreamingNotAllowed: it does not.
-        StreamingRefused: the destination has not come beyond that entry; to leave entries out is no replay.
-        StreamingWrongMoment: it has not begun the present log, or is gone.
+        StreamingNotAllowed: ``by`` is not an administrator.
+        StreamingRefused: The entry has not been sent yet. A replay cannot skip entries.
+        StreamingWrongMoment: The destination has not started the current log or was deleted.
     """
     destination = lock_destination(pk)
     ensure_may_stream(by)
     origin, _ = present_log()
     if destination.origin != origin:
         raise StreamingWrongMoment(
-            f"The {destination} has not begun the present log, {origin}; it gets it from the first entry."
+            f"The {destination} has not started streaming the current log, {origin}. It will "
+            "receive that log from the first entry."
         )
     reached = destination.next_index
     if not 0 <= from_index < reached:
@@ -61,5 +57,5 @@ def replay_destination(pk: int, *, from_index: int, by: Any) -> Destination:
 
 def _why_not(reached: int) -> str:
     if not reached:
-        return "Nothing was sent there yet, so there is nothing to send again."
-    return f"It has the entries from 0 to {reached - 1}: name one of these. What it lacks comes by itself."
+        return "Cannot replay because nothing has been sent to this destination yet."
+    return f"Enter an index from 0 to {reached - 1}. Later entries are sent automatically."

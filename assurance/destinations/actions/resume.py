@@ -1,4 +1,4 @@
-"""Go on sending to a destination."""
+"""Resume a paused streaming destination."""
 
 from typing import Any
 
@@ -14,11 +14,11 @@ from audit.streaming.models import Destination
 
 @transaction.atomic(durable=True)
 def resume_destination(pk: int, *, by: Any) -> Destination:
-    """Go on where it stopped, at once.
+    """Resume streaming immediately from the cursor.
 
     Raises:
-        StreamingNotAllowed: the account does not administer the portal.
-        StreamingWrongMoment: it is not paused, or gone.
+        StreamingNotAllowed: ``by`` is not an administrator.
+        StreamingWrongMoment: The destination is not paused or was deleted.
     """
     destination = lock_destination(pk)
     ensure_may_stream(by)

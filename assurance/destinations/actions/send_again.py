@@ -1,4 +1,4 @@
-"""Offer refused entries once more."""
+"""Retry undelivered events."""
 
 from collections.abc import Collection
 from typing import Any
@@ -17,38 +17,34 @@ MOST_NAMED = 1000
 
 @transaction.atomic(durable=True)
 def send_again(pk: int, *, indexes: Collection[int] | None = None, by: Any) -> int:
-    """Let the streamer send dead letters again; what is refused again stays one.
+    """Queue undelivered events for another attempt and return their number.
 
     Args:
-        pk: of the destination.
-        indexes: of the leaves; None for all.
-        by: an account that administers the portal.
-
-    Returns:
-        How many are sent.
+        pk: The destination's ID.
+        indexes: The leaf indexes to retry, or None for all.
 
     Raises:
-        StreamingNotAllowed: it does not.
-        StreamingWrongMoment: none of them waits for it, or the destination is gone.
+        StreamingNotAllowed: ``by`` is not an administrator.
+        StreamingWrongMoment: No entry can be retried, or the destination was deleted.
     """
     destination = lock_destination(pk)
     ensure_may_stream(by)
-    letters = destination.dead_letters.open().filter(again_at=None)
+    dead_letters = destination.dead_letters.open().filter(again_at=None)
     if indexes is not None:
-        letters = letters.filter(index__in=indexes)
-    chosen = list(letters.order_by("index").values_list("index", flat=True))
-    if not chosen:
+        dead_letters = dead_letters.filter(index__in=indexes)
+    selected = list(dead_letters.order_by("index").values_list("index", flat=True))
+    if not selected:
         raise StreamingWrongMoment(
-            "None of these entries is a dead letter that could be sent again."
+            "There is nothing to retry. These events were delivered, dismissed or already queued."
         )
-    letters.update(again_at=timezone.now())
+    dead_letters.update(again_at=timezone.now())
     record(
         StreamEvent.SENT_AGAIN,
         subject=destination,
         by=by,
-        count=len(chosen),
-        first=chosen[0],
-        last=chosen[-1],
-        indexes=chosen[:MOST_NAMED],
+        count=len(selected),
+        first=selected[0],
+        last=selected[-1],
+        indexes=selected[:MOST_NAMED],
     )
-    return len(chosen)
+    return len(selected)

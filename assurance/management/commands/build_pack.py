@@ -1,4 +1,4 @@
-"""``manage.py build_pack --project payments --output pack.zip`` builds an evidence pack here and now."""
+"""``manage.py build_pack --project payments --output pack.zip``: build an evidence pack now."""
 
 import shutil
 import time
@@ -20,33 +20,41 @@ from audit.origin import Origin, coming_from
 from audit.the_log import the_watcher
 
 _PATIENCE: Final = 60.0
-"""Seconds for the sequencer and the signer to sign the log as far as the request."""
+"""Seconds to wait for a signed checkpoint that covers the request."""
 
 
 class Command(BaseCommand):
-    """Exit status 0: the file is there; 1: it is not, and a sentence says why."""
+    """Exits with status 0 if the file was written, and otherwise with 1 and an error message."""
 
-    help = (
-        "Build an evidence pack. It is the same, and leaves the same events, as one from the pages."
-    )
+    help = "Build an evidence pack. The pack and its audit events are the same as from the web UI."
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        """Say what may be asked for."""
-        parser.add_argument("--output", required=True, type=Path, help="the ZIP to write")
-        parser.add_argument("--project", help="slug of the only project")
-        parser.add_argument("--environment", help="name of the only environment")
+        parser.add_argument(
+            "--output", required=True, type=Path, help="path of the ZIP file to write"
+        )
+        parser.add_argument("--project", help="limit to this project slug")
+        parser.add_argument("--environment", help="limit to this environment")
         parser.add_argument("--change-request", type=_number, action="append", metavar="CR-12")
-        parser.add_argument("--since", type=_moment, help="2026-01-01, UTC, included")
-        parser.add_argument("--until", type=_moment, help="2026-04-01, UTC, not included")
-        parser.add_argument("--control", help="with each case of its checks, such as soc2/CC8.1")
-        parser.add_argument("--full", action="store_true", help="with every entry of the log")
-        parser.add_argument("--samples", type=int, default=USUAL_SAMPLES, help="how many are drawn")
+        parser.add_argument(
+            "--since", type=_moment, help="start of the period, inclusive (UTC), such as 2026-01-01"
+        )
+        parser.add_argument(
+            "--until", type=_moment, help="end of the period, exclusive (UTC), such as 2026-04-01"
+        )
+        parser.add_argument(
+            "--control", help="include this control's check results, such as soc2/CC8.1"
+        )
+        parser.add_argument(
+            "--full", action="store_true", help="include every entry of the audit log"
+        )
+        parser.add_argument(
+            "--samples", type=int, default=USUAL_SAMPLES, help="number of changes to sample"
+        )
         parser.add_argument("--sample", type=_number, action="append", metavar="CR-12")
         parser.add_argument("--purpose", default="")
-        parser.add_argument("--as", dest="username", help="on behalf of this account")
+        parser.add_argument("--as", dest="username", help="run as this user")
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Ask for the pack, build it, copy it out."""
         by = self._account(options["username"])
         with coming_from(Origin("command")):
             try:
@@ -60,7 +68,8 @@ class Command(BaseCommand):
                     shutil.copyfileobj(stream, out, 1 << 20)
             except OSError as error:
                 raise CommandError(
-                    f"The {pack} is built, and was not written here: {error}. It is kept on its page."
+                    f"Built {pack} but could not write the file: {error}. Download it from the "
+                    "Evidence packs page."
                 ) from error
         self.stdout.write(f"{pack.sha256}  {options['output']}")
 
@@ -70,28 +79,30 @@ class Command(BaseCommand):
             return the_watcher()
         account = get_user_model().objects.filter(username=username).first()
         if account is None:
-            raise CommandError(f"There is no account {username!r:.80}.")
+            raise CommandError(f"User {username!r:.80} does not exist.")
         return account
 
     def _built(self, pack: Pack) -> Pack:
-        """Build it here; if a worker was faster, wait for that one."""
+        """Build the pack in this process, or wait if a worker claimed it first."""
         deadline = time.monotonic() + _PATIENCE
         while not pack.is_finished:
             build(pack.pk, worker="build_pack")
             pack.refresh_from_db()
             if pack.state == PackState.WAITING and time.monotonic() > deadline:
-                raise CommandError(f"{pack.reason} The {pack} waits; a worker goes on with it.")
+                raise CommandError(
+                    f"{pack.reason} A worker will continue building {pack} in the background."
+                )
             if not pack.is_finished:
                 time.sleep(0.5)
         return pack
 
 
 def _scope(options: dict[str, Any]) -> Scope:
-    named, sampled = options["change_request"], options["sample"]
+    selected, sampled = options["change_request"], options["sample"]
     return Scope(
         project=options["project"],
         environment=options["environment"],
-        change_requests=tuple(named) if named else None,
+        change_requests=tuple(selected) if selected else None,
         since=options["since"],
         until=options["until"],
         control=options["control"],
@@ -107,5 +118,5 @@ def _number(text: str) -> int:
 
 
 def _moment(text: str) -> datetime:
-    found = datetime.fromisoformat(text)
-    return found if found.tzinfo else found.replace(tzinfo=UTC)
+    parsed = datetime.fromisoformat(text)
+    return parsed if parsed.tzinfo else parsed.replace(tzinfo=UTC)

@@ -1,4 +1,4 @@
-"""``manage.py export_log --output log.jsonl`` writes the sealed entries to a file, or to ``-``."""
+"""``manage.py export_log --output log.jsonl``: write the sealed entries to a file or stdout."""
 
 import sys
 from argparse import ArgumentParser
@@ -17,37 +17,45 @@ from audit.the_log import the_watcher
 
 
 class Command(BaseCommand):
-    """Exit status 0: it is all there; 1: it is not, and a sentence says why."""
+    """Exits with status 0 if the export is complete, and otherwise with 1 and an error message."""
 
-    help = "Export the audit log as JSON lines or CSV, in bounded memory. It leaves an event."
+    help = (
+        "Export the audit log as JSON Lines or CSV with bounded memory use. The export is audited."
+    )
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        """Say what may be asked for."""
-        parser.add_argument("--output", required=True, help="a file, or - for the standard output")
+        parser.add_argument("--output", required=True, help="output file, or - for standard output")
         parser.add_argument("--format", choices=list(Format), default=Format.JSON_LINES)
-        parser.add_argument("--project", help="slug of the only project")
-        parser.add_argument("--type", help="of the only events, such as releases.approved")
-        parser.add_argument("--since", type=_moment, help="2026-01-01, UTC, included")
-        parser.add_argument("--until", type=_moment, help="2026-04-01, UTC, not included")
-        parser.add_argument("--after", type=int, default=-1, help="leaf index that you have")
-        parser.add_argument("--as", dest="username", help="on behalf of this account")
+        parser.add_argument("--project", help="limit to this project slug")
+        parser.add_argument("--type", help="limit to this event type, such as releases.approved")
+        parser.add_argument(
+            "--since", type=_moment, help="start of the period, inclusive (UTC), such as 2026-01-01"
+        )
+        parser.add_argument(
+            "--until", type=_moment, help="end of the period, exclusive (UTC), such as 2026-04-01"
+        )
+        parser.add_argument(
+            "--after", type=int, default=-1, help="export only entries after this leaf index"
+        )
+        parser.add_argument("--as", dest="username", help="run as this user")
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Write, and say what was written."""
         names = ("project", "type", "since", "until", "after")
-        wanted = Wanted(format=Format(options["format"]), **{name: options[name] for name in names})
+        export_options = Wanted(
+            format=Format(options["format"]), **{name: options[name] for name in names}
+        )
         with coming_from(Origin("command")):
             try:
-                begun = export(wanted, by=self._account(options["username"]))
+                stream = export(export_options, by=self._account(options["username"]))
             except PackNotAllowed as error:
                 raise CommandError(error.sentence) from error
         try:
             with _opened(options["output"]) as out:
-                for piece in begun:
-                    out.write(piece)
+                for chunk in stream:
+                    out.write(chunk)
         except OSError as error:
-            raise CommandError(f"The export was not written whole: {error}") from error
-        self.stderr.write(f"{begun.digest.hexdigest()}  {options['output']} ({begun.size} bytes)")
+            raise CommandError(f"The export is incomplete: {error}") from error
+        self.stderr.write(f"{stream.digest.hexdigest()}  {options['output']} ({stream.size} bytes)")
 
     @staticmethod
     def _account(username: str | None) -> Any:
@@ -55,7 +63,7 @@ class Command(BaseCommand):
             return the_watcher()
         account = get_user_model().objects.filter(username=username).first()
         if account is None:
-            raise CommandError(f"There is no account {username!r:.80}.")
+            raise CommandError(f"User {username!r:.80} does not exist.")
         return account
 
 
@@ -64,5 +72,5 @@ def _opened(output: str) -> Any:
 
 
 def _moment(text: str) -> datetime:
-    found = datetime.fromisoformat(text)
-    return found if found.tzinfo else found.replace(tzinfo=UTC)
+    parsed = datetime.fromisoformat(text)
+    return parsed if parsed.tzinfo else parsed.replace(tzinfo=UTC)

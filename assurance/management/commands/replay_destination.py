@@ -1,4 +1,4 @@
-"""``manage.py replay_destination siem --from 4711 --by alice`` has a part of the log sent once more."""
+"""``manage.py replay_destination siem --from 4711 --by alice``: resend part of the audit log."""
 
 from argparse import ArgumentParser
 from typing import Any
@@ -13,31 +13,34 @@ from audit.streaming.models import Destination
 
 
 class Command(BaseCommand):
-    """The same as on the destination's page; docs/siem.md."""
+    """The command-line equivalent of Replay on a destination's page."""
 
-    help = "Send the entries of the audit log from an index on to a destination once more."
+    help = "Resend audit log entries to a streaming destination, starting at an index."
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        """Say what must be said."""
-        parser.add_argument("name", help="of the destination")
+        parser.add_argument("name", help="name of the destination")
         parser.add_argument("--from", dest="index", type=int, required=True, metavar="INDEX")
-        parser.add_argument("--by", required=True, metavar="USERNAME", help="an administrator")
+        parser.add_argument(
+            "--by", required=True, metavar="USERNAME", help="username of an administrator"
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Put the cursor back.
+        """Rewind the destination's cursor.
 
         Raises:
-            CommandError: there is no such account or destination, or it is refused.
+            CommandError: The user or destination does not exist, or the replay is rejected.
         """
         by = get_user_model().objects.filter(username=options["by"]).first()
         if by is None:
-            raise CommandError(f"There is no account {options['by']}.")
-        found = Destination.objects.filter(name=options["name"]).first()
-        if found is None:
-            raise CommandError(f"There is no destination {options['name']}.")
+            raise CommandError(f"User {options['by']} does not exist.")
+        destination = Destination.objects.filter(name=options["name"]).first()
+        if destination is None:
+            raise CommandError(f"Destination {options['name']} does not exist.")
         try:
             with coming_from(Origin("command")):
-                replay_destination(found.pk, from_index=options["index"], by=by)
+                replay_destination(destination.pk, from_index=options["index"], by=by)
         except StreamingRefused as error:
             raise CommandError(error.sentence) from error
-        self.stdout.write(f"The {found} gets the log from entry {options['index']} on again.")
+        self.stdout.write(
+            f"Replaying the audit log to {destination} from entry {options['index']}."
+        )
