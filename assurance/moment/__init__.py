@@ -1,6 +1,6 @@
-"""What an environment was at a moment: what ran, who had approved it by which rules, who might do what.
+"""The point-in-time view of an environment: deployed artifacts, approvals and permissions.
 
-Computed from the log's entries up to that moment. Rows of other tables only add what never changes about the
-things that entries name (the items of a sealed release, the text of a statement), and are compared with the
-digests in the entries.
+It is computed from the audit events up to that time. Other tables only supply immutable details,
+such as a release's items or an approval statement, and are checked against the digests in the
+events.
 """

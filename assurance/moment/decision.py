@@ -1,4 +1,4 @@
-"""How it was decided that something may run: what was signed, by whom, by which policy, on which evidence."""
+"""Reconstruct a change request's approval: statement, approvers, policy and evidence."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -15,7 +15,7 @@ from releases.statement import digest_of_statement, reports_behind
 
 MOST_REPORTS: Final = 500
 LOOK_BACK: Final = 20
-"""Entries of another shape that may stand before the newest one that counts."""
+"""The number of recent events to search for the latest well-formed one."""
 
 _SIGNED: Final = (
     ReleaseEvent.SUBMITTED,
@@ -29,12 +29,11 @@ _SIGNED: Final = (
 
 @dataclass(frozen=True)
 class Signature:
-    """One signature that counted.
+    """An approval that counted toward a rule.
 
     Attributes:
-        rule: the approval rule that it counted for.
-        roles: in which the person signed.
-        event: its entry, with the name of then.
+        roles: The approver's roles at the time.
+        event: The approval event, with the approver's name at the time.
     """
 
     rule: str
@@ -44,12 +43,12 @@ class Signature:
 
 @dataclass(frozen=True)
 class GateSeen:
-    """One gate as it stood in what was signed.
+    """A gate result as recorded in the approval statement.
 
     Attributes:
-        evidence: digest of the newest report it was read from; empty without one.
-        event: the entry of that report.
-        reports: digests of all reports it was read from.
+        evidence: The digest of the latest report evaluated, or empty if there was none.
+        event: The event that added that report.
+        reports: The digests of all reports evaluated.
     """
 
     name: str
@@ -71,19 +70,16 @@ class PolicyReference:
 
 @dataclass
 class Decision:
-    """How one change request came to be carried out.
+    """The approval history of one change request.
 
     Attributes:
-        request: its row.
-        submitted: who asked for it.
-        rules_met: when every approval rule was met, before it was carried out.
-        statement_digest: what was signed.
-        policy: of the statement: name, version, digest; None when there was none.
-        baselines: the baseline policies in the statement.
-        signatures: those that counted.
-        gates: of the statement.
-        more_reports: further reports about the same things that had come by then.
-        problems: sentences.
+        submitted: The submission event.
+        rules_met: The last event that recorded all approval rules as met.
+        policy: The statement's policy name, version and digest, if any.
+        baselines: The baseline policies in the statement.
+        signatures: The approvals that counted.
+        more_reports: The number of other reports that existed for the release at the time.
+        problems: Descriptions of inconsistencies.
     """
 
     request: ChangeRequest
@@ -100,7 +96,7 @@ class Decision:
 
 
 def decision_about(request: ChangeRequest, history: History) -> Decision:
-    """Return how it was decided, as the entries up to the moment say; as many queries for any request."""
+    """Reconstruct the approval history from audit events, in a constant number of queries."""
     decision = Decision(request)
     _read_stream(decision, history)
     statement = Statement.objects.filter(
@@ -137,35 +133,35 @@ def _stated_baselines(document: Mapping[str, Any], history: History) -> list[Pol
 
 
 def _read_stream(decision: Decision, history: History) -> None:
-    """Read what was signed, and which signatures counted, from the request's own stream; one query."""
-    signed: dict[int, Event] = {}
+    """Read the submission and approvals from the request's stream. Runs one query."""
+    approvals: dict[int, Event] = {}
     events = history.events(*_SIGNED).of_stream(decision.request.audit_stream)
     for event in history.sound(events):
         if event.type == ReleaseEvent.SUBMITTED:
             decision.submitted = history.keep(event)
         elif event.type == ReleaseEvent.APPROVED:
-            signed[data_of(event)["approval"]] = event
+            approvals[data_of(event)["approval"]] = event
         elif event.type == ReleaseEvent.ALL_RULES_MET:
             decision.rules_met = event
     history.keep(decision.rules_met)
-    _count(decision, signed, history)
+    _count(decision, approvals, history)
 
 
-def _count(decision: Decision, signed: Mapping[int, Event], history: History) -> None:
-    """Keep the signatures that the rules were met by."""
+def _count(decision: Decision, approvals: Mapping[int, Event], history: History) -> None:
+    """Add the approvals that satisfied the rules."""
     met = decision.rules_met
     if met is None:
-        sentence = f"No entry says that the approval rules of {decision.request} were met."
-        decision.problems.append(sentence)
+        message = f"No audit event shows that the approval rules of {decision.request} were met."
+        decision.problems.append(message)
         return
     decision.statement_digest = data_of(met).get("statement_digest") or ""
     for counted in data_of(met).get("counted") or []:
-        event = signed.get(counted["approval"])
+        event = approvals.get(counted["approval"])
         if event is None:
-            decision.problems.append("A signature that was counted has no entry.")
+            decision.problems.append("A counted approval has no audit event.")
             continue
         if data_of(event).get("statement_digest") != decision.statement_digest:
-            decision.problems.append("A signature that was counted is about another statement.")
+            decision.problems.append("A counted approval refers to a different approval statement.")
         roles = data_of(event).get("roles") or []
         decision.signatures.append(Signature(counted["rule"], roles, history.kept(event)))
 
@@ -174,13 +170,15 @@ def _document(decision: Decision, statement: Statement | None) -> Mapping[str, A
     if not decision.statement_digest:
         return {}
     if statement is None:
-        decision.problems.append("The statement that was signed is not kept any more.")
+        decision.problems.append("The approval statement is missing from the database.")
         return {}
     if digest_of_statement(statement.document) != decision.statement_digest:
-        decision.problems.append("The statement that is kept is not the one that was signed.")
+        decision.problems.append(
+            "The stored approval statement does not match the approved digest."
+        )
         return {}
-    found: Mapping[str, Any] = statement.document
-    return found
+    document: Mapping[str, Any] = statement.document
+    return document
 
 
 def _add_gates(decision: Decision, gates: Sequence[Mapping[str, Any]], history: History) -> None:
@@ -190,26 +188,28 @@ def _add_gates(decision: Decision, gates: Sequence[Mapping[str, Any]], history: 
     reports = history.events(ReleaseEvent.EVIDENCE_ADDED).filter(
         stream__in=[release.audit_stream, *streams.values()]
     )
-    found = {
+    report_events = {
         (event.stream, part_of(event.facts, "object").get("digest")): event
         for event in history.sound(reports.order_by("-pk")[:MOST_REPORTS])
     }
     used = set()
     for gate in gates:
-        about = [streams.get(gate["item"], ""), release.audit_stream]
+        candidate_streams = [streams.get(gate["item"], ""), release.audit_stream]
         digests = reports_behind(gate)
         entries = {}
         for digest in digests:
-            keys = [(stream, digest) for stream in about]
-            entries[digest] = next((found[key] for key in keys if key in found), None)
+            keys = [(stream, digest) for stream in candidate_streams]
+            entries[digest] = next(
+                (report_events[key] for key in keys if key in report_events), None
+            )
             used.update(keys)
         if None in entries.values():
             decision.problems.append(
-                f"No entry says that the report behind the gate {gate['gate']} had come by then."
+                f"No audit event shows that the evidence for gate {gate['gate']} existed at that time."
             )
         newest = history.keep(entries.get(gate["evidence"]))
         decision.gates.append(_seen(gate, newest, digests))
-    decision.more_reports = len(found.keys() - used)
+    decision.more_reports = len(report_events.keys() - used)
 
 
 def _seen(gate: Mapping[str, Any], report: Event | None, reports: Sequence[str]) -> GateSeen:
@@ -219,7 +219,7 @@ def _seen(gate: Mapping[str, Any], report: Event | None, reports: Sequence[str])
 
 
 def policy_in_force(environment: Environment, history: History) -> Event | None:
-    """Return the entry that put the policy in force that held at the moment; None when none held."""
+    """Return the activation event of the policy that was active at the time, if any."""
     activated = history.events(ReleaseEvent.POLICY_ACTIVATED)
     return history.keep(
         activated.filter(stream=environment.audit_stream).order_by("-stream_seq").first()
@@ -227,8 +227,8 @@ def policy_in_force(environment: Environment, history: History) -> Event | None:
 
 
 def under_way(environment: Environment, history: History) -> tuple[int, Event] | None:
-    """Return the change request that was being carried out at the moment, if one was, and since when."""
-    own = streams_of_environment(environment.name, history.project)
+    """Return the number and latest event of the change request being deployed, if any."""
+    streams = streams_of_environment(environment.name, history.project)
     ends = (
         ReleaseEvent.DEPLOYED,
         ReleaseEvent.FAILED,
@@ -236,8 +236,8 @@ def under_way(environment: Environment, history: History) -> tuple[int, Event] |
         ReleaseEvent.ABORTED,
     )
     events = history.events(ReleaseEvent.DEPLOYING, ReleaseEvent.VERIFYING, *ends)
-    here = events.filter(project=history.project, stream__in=own)
-    last = next(history.sound(here.order_by("-pk")[:LOOK_BACK]), None)
+    environment_events = events.filter(project=history.project, stream__in=streams)
+    last = next(history.sound(environment_events.order_by("-pk")[:LOOK_BACK]), None)
     if last is None or last.type in {*map(str, ends)}:
         return None
     return object_id(last), history.kept(last)

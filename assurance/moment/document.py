@@ -1,4 +1,4 @@
-"""A moment as the REST API shows it."""
+"""API serializers for the point-in-time view."""
 
 from typing import Any
 
@@ -12,7 +12,7 @@ from audit.times import in_utc
 
 
 class ProofSerializer(serializers.Serializer[Any]):
-    """The entry that says so; null where the caller may not read it."""
+    """The audit event that proves a fact. Null if you cannot read the event."""
 
     event = serializers.IntegerField()
     uid = serializers.UUIDField()
@@ -23,7 +23,7 @@ class ProofSerializer(serializers.Serializer[Any]):
 
 
 class RanSerializer(serializers.Serializer[Any]):
-    """An artifact version that ran."""
+    """A deployed artifact version."""
 
     artifact = serializers.CharField()
     kind = serializers.CharField()
@@ -33,28 +33,33 @@ class RanSerializer(serializers.Serializer[Any]):
     release = serializers.CharField()
     change_request = serializers.IntegerField()
     put_there = ProofSerializer(allow_null=True)
-    verified = ProofSerializer(allow_null=True, help_text="That its digest was compared.")
+    verified = ProofSerializer(
+        allow_null=True, help_text="The event that verified the deployed digest."
+    )
 
 
 class SignatureAtSerializer(serializers.Serializer[Any]):
-    """A signature that counted."""
+    """An approval that counted toward a rule."""
 
     rule = serializers.CharField()
     roles = serializers.ListField(child=serializers.CharField())
     account = serializers.CharField()
-    name = serializers.CharField(help_text="As it was then, while it is disclosed.")
+    name = serializers.CharField(help_text="The name at the time, unless it was erased.")
     proof = ProofSerializer(allow_null=True)
 
 
 class GateAtSerializer(serializers.Serializer[Any]):
-    """A gate as it stood in what was signed."""
+    """A gate result as recorded in the approval statement."""
 
     name = serializers.CharField()
     item = serializers.CharField()
     outcome = serializers.CharField()
-    evidence = serializers.CharField(help_text="Digest of the newest report; empty without one.")
+    evidence = serializers.CharField(
+        help_text="The digest of the latest report, or empty if there was none."
+    )
     reports = serializers.ListField(
-        child=serializers.CharField(), help_text="Digests of all reports that it was read from."
+        child=serializers.CharField(),
+        help_text="The digests of all reports that the gate evaluated.",
     )
     proof = ProofSerializer(allow_null=True)
 
@@ -68,12 +73,14 @@ class PolicyAtSerializer(serializers.Serializer[Any]):
 
 
 class DecisionSerializer(serializers.Serializer[Any]):
-    """How it was decided that the release may run."""
+    """The approval history of the deployed release."""
 
     change_request = serializers.IntegerField()
     kind = serializers.CharField()
     statement_digest = serializers.CharField()
-    policy = PolicyAtSerializer(allow_null=True, help_text="Under which it was signed.")
+    policy = PolicyAtSerializer(
+        allow_null=True, help_text="The policy under which the change was approved."
+    )
     baselines = PolicyAtSerializer(many=True, help_text="Baseline policies that also applied.")
     submitted = ProofSerializer(allow_null=True)
     rules_met = ProofSerializer(allow_null=True)
@@ -82,45 +89,49 @@ class DecisionSerializer(serializers.Serializer[Any]):
 
 
 class HolderSerializer(serializers.Serializer[Any]):
-    """Somebody who had a right."""
+    """An account that had a permission."""
 
     account = serializers.CharField()
     name = serializers.CharField()
     kind = serializers.CharField()
     role = serializers.CharField()
-    team = serializers.CharField(help_text="Empty unless through a team.")
+    team = serializers.CharField(help_text="The team that provided the role, if any.")
     proof = ProofSerializer(allow_null=True)
 
 
 class RightSerializer(serializers.Serializer[Any]):
-    """A right, and who had it."""
+    """A permission and the accounts that had it."""
 
     permission = serializers.CharField()
     holders = HolderSerializer(many=True)
 
 
 class MomentSerializer(serializers.Serializer[Any]):
-    """An environment as it was at a moment."""
+    """An environment at a point in time."""
 
     project = serializers.CharField()
     environment = serializers.CharField()
     time = serializers.DateTimeField()
-    release = serializers.CharField(allow_null=True, help_text="That was put there last.")
+    release = serializers.CharField(
+        allow_null=True, help_text="The most recently deployed release."
+    )
     since = ProofSerializer(allow_null=True)
-    until = ProofSerializer(allow_null=True, help_text="What came instead, if anything did.")
+    until = ProofSerializer(allow_null=True, help_text="The next deployment, if any.")
     runs = RanSerializer(many=True)
     decision = DecisionSerializer(allow_null=True)
     policy_in_force = PolicyAtSerializer(allow_null=True)
     baselines = PolicyAtSerializer(many=True)
-    being_carried_out = serializers.IntegerField(allow_null=True, help_text="A change request.")
+    being_carried_out = serializers.IntegerField(
+        allow_null=True, help_text="The number of the change request that was being deployed."
+    )
     rights = RightSerializer(many=True)
     problems = serializers.ListField(
-        child=serializers.CharField(), help_text="Where tables and entries disagree."
+        child=serializers.CharField(),
+        help_text="Inconsistencies between the tables and the audit log.",
     )
 
 
 def document_of(moment: Moment) -> dict[str, Any]:
-    """Return the moment as plain values."""
     running = moment.running
     return {
         "project": moment.environment.project.slug,
@@ -129,7 +140,7 @@ def document_of(moment: Moment) -> dict[str, Any]:
         "release": running.newest.release.version if running.newest else None,
         "since": _proof(running.since),
         "until": _proof(running.until),
-        "runs": [_ran(each) for each in running.runs],
+        "runs": [_ran(deployed) for deployed in running.runs],
         "decision": _decision(moment.decision) if moment.decision else None,
         "policy_in_force": _policy(moment.policy_label, moment.policy_digest, moment.policy),
         "baselines": [_policy(row.label, row.digest, row.event) for row in moment.baselines],
@@ -155,17 +166,17 @@ def document_of(moment: Moment) -> dict[str, Any]:
     }
 
 
-def _ran(each: Ran) -> dict[str, Any]:
+def _ran(deployed: Ran) -> dict[str, Any]:
     return {
-        "artifact": each.version.artifact.name,
-        "kind": each.version.artifact.kind,
-        "version": each.version.version,
-        "artifact_version": each.version.pk,
-        "digest": each.version.digest,
-        "release": each.release,
-        "change_request": each.number,
-        "put_there": _proof(each.put_there),
-        "verified": _proof(each.verified),
+        "artifact": deployed.version.artifact.name,
+        "kind": deployed.version.artifact.kind,
+        "version": deployed.version.version,
+        "artifact_version": deployed.version.pk,
+        "digest": deployed.version.digest,
+        "release": deployed.release,
+        "change_request": deployed.number,
+        "put_there": _proof(deployed.put_there),
+        "verified": _proof(deployed.verified),
     }
 
 
@@ -184,24 +195,24 @@ def _decision(decision: Decision) -> dict[str, Any]:
         "rules_met": _proof(decision.rules_met),
         "signatures": [
             {
-                "rule": each.rule,
-                "roles": each.roles,
-                "account": each.event.actor,
-                "name": each.event.actor_name,  # type: ignore[attr-defined]  # by with_sentences
-                "proof": _proof(each.event),
+                "rule": signature.rule,
+                "roles": signature.roles,
+                "account": signature.event.actor,
+                "name": signature.event.actor_name,  # type: ignore[attr-defined]  # by with_sentences
+                "proof": _proof(signature.event),
             }
-            for each in decision.signatures
+            for signature in decision.signatures
         ],
         "gates": [
             {
-                "name": each.name,
-                "item": each.item,
-                "outcome": each.outcome,
-                "evidence": each.evidence,
-                "reports": list(each.reports),
-                "proof": _proof(each.event),
+                "name": gate.name,
+                "item": gate.item,
+                "outcome": gate.outcome,
+                "evidence": gate.evidence,
+                "reports": list(gate.reports),
+                "proof": _proof(gate.event),
             }
-            for each in decision.gates
+            for gate in decision.gates
         ],
     }
 

@@ -1,4 +1,4 @@
-"""The entries up to a moment."""
+"""Query the audit events up to a point in time."""
 
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
@@ -16,12 +16,12 @@ from catalog.log_readers import Reach
 
 @dataclass
 class History:
-    """Reads what had happened in a project, and keeps what it proves something by.
+    """Reads a project's past events and collects those that are cited as proof.
 
     Attributes:
-        project: the project's slug.
-        at: the moment; what was recorded then is included.
-        odd: sentences about entries of which nothing can be computed.
+        project: The project slug.
+        at: The point in time, inclusive.
+        odd: Messages about malformed events that were ignored.
     """
 
     project: str
@@ -30,34 +30,34 @@ class History:
     _kept: dict[int, Event] = field(default_factory=dict)
 
     def events(self, *types: EventName) -> EventQuerySet:
-        """Return the entries of these kinds up to the moment, of all projects."""
+        """Return the events of these types up to the point in time, from all projects."""
         return _readable(types).filter(recorded_at__lte=self.at)
 
     def later(self, *types: EventName) -> EventQuerySet:
-        """Return those after the moment."""
+        """Return the events of these types after the point in time."""
         return _readable(types).filter(recorded_at__gt=self.at)
 
     def sound(self, events: Iterable[Event]) -> Iterator[Event]:
-        """Yield the entries that say what the portal writes of their kind; of the others it is told."""
+        """Yield the well-formed events and record a message for each malformed one."""
         for event in events:
             if has_its_shape(event):
                 yield event
-            elif (sentence := sentence_about(event)) not in self.odd:
-                self.odd.append(sentence)
+            elif (message := sentence_about(event)) not in self.odd:
+                self.odd.append(message)
 
     def keep(self, event: Event | None) -> Event | None:
-        """Return the one object for this entry; its sentence and badge are added at the end."""
+        """Like ``cite``, but accepts None."""
         return None if event is None else self._kept.setdefault(event.pk, event)
 
     def kept(self, event: Event) -> Event:
-        """Do the same for an entry that is there."""
+        """Register the event as proof and return the shared instance that ``finish`` annotates."""
         return self._kept.setdefault(event.pk, event)
 
     def finish(self, reach: Reach) -> None:
-        """Give what was kept its sentence and badge, and say whether the reader may read it; two queries."""
-        kept = with_sentences(self._kept.values())
-        with_sealing(kept)
-        for event in kept:
+        """Annotate cited events with description, seal status and readability. Runs two queries."""
+        cited = with_sentences(self._kept.values())
+        with_sealing(cited)
+        for event in cited:
             event.is_readable = reach.includes(event.project)  # type: ignore[attr-defined]  # set beside the columns
 
 
@@ -66,18 +66,18 @@ def _readable(types: Collection[EventName]) -> EventQuerySet:
 
 
 def data_of(event: Event) -> dict[str, Any]:
-    """Return the facts that the entry's kind is about."""
+    """Return the event's type-specific data."""
     return part_of(event.facts, "data")
 
 
 def object_id(event: Event) -> Any:
-    """Return the key of what the entry is about."""
+    """Return the key of the event's object."""
     return part_of(event.facts, "object").get("id")
 
 
 def by_stream(events: Iterable[Event]) -> dict[str, list[Event]]:
-    """Return the entries by their stream, in the order in which they come."""
-    found: dict[str, list[Event]] = {}
+    """Group events by stream, preserving their order."""
+    groups: dict[str, list[Event]] = {}
     for event in events:
-        found.setdefault(event.stream, []).append(event)
-    return found
+        groups.setdefault(event.stream, []).append(event)
+    return groups

@@ -1,4 +1,4 @@
-"""Everything about an environment at a moment, put together."""
+"""Assemble the complete state of an environment at a point in time."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
@@ -24,23 +24,22 @@ from catalog.log_readers import Reach
 from catalog.models import Environment, User
 
 MOST_ODD: Final = 20
-"""Entries of another shape that are told one by one."""
+"""The maximum number of malformed events that are listed individually."""
 
 
 @dataclass(frozen=True)
 class Moment:
-    """An environment as it was.
+    """An environment at a point in time.
 
     Attributes:
-        at: the moment.
-        running: what ran.
-        decision: how that was decided; None when nothing ran.
-        policy: the entry that put the policy in force that held then.
-        baselines: the baseline policies that applied then.
-        under_way: the number of the request that was being carried out, and the entry of its beginning.
-        rights: who might do what.
-        administrators: who may do everything but sign.
-        odd: sentences about entries that nothing was computed from.
+        running: The deployed artifacts.
+        decision: The approval history of the latest deployment, if any.
+        policy: The activation event of the active policy.
+        baselines: The baseline policies that applied.
+        under_way: The number and latest event of the change request being deployed.
+        rights: The holders of each permission.
+        administrators: Superusers, who have every permission except approving.
+        odd: Messages about malformed events that were ignored.
     """
 
     environment: Environment
@@ -56,15 +55,15 @@ class Moment:
 
     @property
     def problems(self) -> list[str]:
-        """Where tables and entries disagree; none in a sound installation."""
-        decided = self.decision.problems if self.decision else []
+        """Inconsistencies between the tables and the audit log. Normally empty."""
+        approval_problems = self.decision.problems if self.decision else []
         more = len(self.odd) - MOST_ODD
-        rest = [f"And {more} more entries of another shape."] if more > 0 else []
-        return [*self.running.problems, *decided, *self.odd[:MOST_ODD], *rest]
+        rest = [f"{more} more malformed events were ignored."] if more > 0 else []
+        return [*self.running.problems, *approval_problems, *self.odd[:MOST_ODD], *rest]
 
     @property
     def under_way_sentences(self) -> list[str]:
-        """What was being carried out, for people."""
+        """A description of the deployment in progress, if any."""
         if self.under_way is None:
             return []
         number, since = self.under_way
@@ -72,38 +71,32 @@ class Moment:
 
     @property
     def policy_label(self) -> str:
-        """The policy in force, such as ``standard v3``; empty when none was."""
+        """The active policy, such as ``standard v3``, or empty if there was none."""
         return str(data_of(self.policy).get("policy", "")) if self.policy else ""
 
     @property
     def policy_digest(self) -> str:
-        """The digest of that version."""
         return str(data_of(self.policy).get("digest", "")) if self.policy else ""
 
 
 def moment_of(environment: Environment, at: datetime, reach: Reach) -> Moment:
-    """Return the environment as it was; the same number of queries for any history.
-
-    Args:
-        environment: with its project.
-        at: when.
-        reach: the reader's; entries of no project are shown to those who read everything.
+    """Return the environment's state at ``at``, in a constant number of queries.
 
     Raises:
-        NotPermitted: the reader may not read the project's log.
-        InvalidInput: the moment is in the future, or before the environment was there.
+        NotPermitted: The user cannot read the project's audit log.
+        InvalidInput: The time is in the future or before the environment was created.
     """
     project = environment.project.slug
     if not reach.includes(project):
         raise NotPermitted(
-            f"What {environment} was at a moment is read from the audit log of {project}. A role that "
-            "reads it there would allow it; the project's administrators give roles."
+            f"To view {environment} at a point in time, you need permission to read the audit log "
+            f"of {project}. Ask a project administrator for a role that includes it."
         )
     history = History(project, at)
     _refuse_elsewhen(environment, history)
     running = what_ran(environment, history)
     decision = decision_about(running.newest, history) if running.newest else None
-    found = Moment(
+    state = Moment(
         environment,
         at,
         running,
@@ -116,24 +109,22 @@ def moment_of(environment: Environment, at: datetime, reach: Reach) -> Moment:
         history.odd,
     )
     history.finish(reach)
-    return found
+    return state
 
 
 def _refuse_elsewhen(environment: Environment, history: History) -> None:
     at = history.at
     if at > timezone.now():
-        raise InvalidInput.of(
-            "time", f"{_said(at)} lies in the future: nothing is recorded about it yet."
-        )
+        raise InvalidInput.of("time", f"{_said(at)} is in the future. Choose an earlier time.")
     entries = Event.objects.of_stream(environment.audit_stream)
     added = entries.values_list("recorded_at", flat=True).first()
     if added is not None and added <= at:
         return
-    when = f"was added on {_said(added)}" if added else "has no entry in the log"
+    detail = f"was created on {_said(added)}" if added else "has no audit events"
     raise InvalidInput.of(
         "time",
-        f"{environment.project.slug}/{environment.name} {when}: there is nothing about "
-        f"{_said(at)} in the log. Choose a later moment.",
+        f"{environment.project.slug}/{environment.name} {detail}, so there is no data for "
+        f"{_said(at)}. Choose a later time.",
     )
 
 

@@ -1,4 +1,4 @@
-"""Environments as they were: choose a place and a time, and see what the log says."""
+"""Pages for the point-in-time view of an environment."""
 
 from datetime import datetime, timedelta
 from http import HTTPStatus
@@ -22,28 +22,25 @@ from catalog.views.page import Page
 from catalog.views.projects import EnvironmentPart
 
 EARLIER = (
-    ("an hour", timedelta(hours=1)),
-    ("a day", timedelta(days=1)),
-    ("a week", timedelta(days=7)),
+    ("1 hour", timedelta(hours=1)),
+    ("1 day", timedelta(days=1)),
+    ("1 week", timedelta(days=7)),
 )
 
 
 class _TimeForm(forms.Form):
-    """When."""
-
     time = MomentField(label="Time")
 
 
 class _PlaceChoice(forms.ModelChoiceField):  # type: ignore[type-arg]  # not subscriptable at run time
     def label_from_instance(self, obj: Environment) -> str:
-        """Name the project as well."""
         return f"{obj.project.slug} {obj.name}"
 
 
 class _PlaceForm(_TimeForm):
-    """Where and when."""
-
-    environment = _PlaceChoice(queryset=Environment.objects.none(), empty_label="Choose one")
+    environment = _PlaceChoice(
+        queryset=Environment.objects.none(), empty_label="Select an environment"
+    )
     field_order = ("environment", "time")
 
     def __init__(self, choices: "QuerySet[Environment]", *args: Any, **options: Any) -> None:
@@ -54,27 +51,29 @@ class _PlaceForm(_TimeForm):
 
 
 class MomentsPage(Page):
-    """``/audit/at/``: where and when."""
+    """``/audit/at/``: select an environment and a time."""
 
     template_name = "portal/moments.html"
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Go there, or ask."""
+        """Show the form, or redirect to the selected point in time."""
         reach = reach_of(self.caller)
         if not request.GET:
             return self.show(form=self._form(reach, None), reach=reach)
         form = self._form(reach, request.GET)
         if not form.is_valid():
             return self.show(HTTPStatus.UNPROCESSABLE_ENTITY, form=form, reach=reach)
-        chosen = form.cleaned_data["environment"]
+        environment = form.cleaned_data["environment"]
         at = form.cleaned_data["time"]
-        page = reverse("audit:moment", args=[chosen.project.slug, chosen.name])
+        page = reverse("audit:moment", args=[environment.project.slug, environment.name])
         return redirect(f"{page}?time={at:%Y-%m-%dT%H:%M:%SZ}")
 
     def _form(self, reach: Reach, data: Any) -> _PlaceForm:
-        found = Environment.objects.visible_to(self.caller).filter(project__slug__in=reach.projects)
-        places = found.select_related("project").order_by("project__slug", "position")
-        return _PlaceForm(places, data, initial={"time": timezone.now() - timedelta(days=7)})
+        visible = Environment.objects.visible_to(self.caller).filter(
+            project__slug__in=reach.projects
+        )
+        environments = visible.select_related("project").order_by("project__slug", "position")
+        return _PlaceForm(environments, data, initial={"time": timezone.now() - timedelta(days=7)})
 
 
 class MomentPage(EnvironmentPart):
@@ -83,7 +82,7 @@ class MomentPage(EnvironmentPart):
     template_name = "portal/moment.html"
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Show what it was; a time that the log cannot know is said."""
+        """Show the environment at the requested time, or an error if the time is out of range."""
         at = timezone.now()
         form = _TimeForm(request.GET if "time" in request.GET else None, initial={"time": at})
         if form.is_bound:
@@ -96,9 +95,9 @@ class MomentPage(EnvironmentPart):
             return self.show(
                 HTTPStatus.UNPROCESSABLE_ENTITY, form=form, moment=None, why=error.sentence
             )
-        answer = self.show(form=form, moment=moment, why="", around=self._around(at))
+        response = self.show(form=form, moment=moment, why="", around=self._around(at))
         record_moment_read(Way.PAGES, self.environment, by=self.caller)
-        return answer
+        return response
 
     def _around(self, at: datetime) -> list[tuple[str, str]]:
         return [

@@ -1,4 +1,4 @@
-"""Who might do what in an environment at a moment."""
+"""Reconstruct who had which permission in an environment at a point in time."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -25,7 +25,7 @@ ASKED: Final = (
     Permission.MANAGE_SERVICE_ACCOUNTS,
     Permission.VIEW_AUDIT,
 )
-"""The rights that are shown, the weightiest first."""
+"""The permissions that are displayed, most privileged first."""
 
 _MEMBERSHIPS: Final = (
     CatalogEvent.PROJECT_CREATED,
@@ -43,13 +43,13 @@ _ACCOUNTS: Final = (
 
 @dataclass(frozen=True)
 class Membership:
-    """A role that somebody had in the project.
+    """A past role assignment in the project.
 
     Attributes:
-        account: pseudonym; empty for a team's.
-        team: slug; empty for an account's.
-        environments: names; none means all.
-        event: the entry that gave it.
+        account: The account's pseudonym. Empty for a team membership.
+        team: The team slug. Empty for a direct membership.
+        environments: Environment names. Empty means all.
+        event: The event that created the membership.
     """
 
     account: str
@@ -60,7 +60,7 @@ class Membership:
     event: Event
 
     def holds_in(self, environment: Environment, permission: Permission) -> bool:
-        """Whether its verbs are about this environment, or about the whole project."""
+        """Return whether the membership's scope covers this environment for the permission."""
         if permission not in ENVIRONMENT_PERMISSIONS:
             return True
         return not self.environments or any(name in self.environments for name in environment.names)
@@ -68,7 +68,7 @@ class Membership:
 
 @dataclass(frozen=True)
 class Holder:
-    """Somebody who had a right, and by what."""
+    """An account that had a permission, and the membership that provided it."""
 
     name: str
     pseudonym: str
@@ -78,20 +78,19 @@ class Holder:
 
 @dataclass(frozen=True)
 class Right:
-    """A right, and who had it."""
+    """A permission and the accounts that had it."""
 
     permission: Permission
     holders: Sequence[Holder]
 
     @property
     def title(self) -> str:
-        """What those could do."""
         return TITLES[self.permission]
 
 
 @dataclass(frozen=True)
 class _Members:
-    """Who the memberships were about: people in teams, active accounts, the verbs of roles."""
+    """Team members, active accounts and role permissions at the point in time."""
 
     teams: Mapping[str, Iterable[str]]
     accounts: Mapping[str, User]
@@ -101,7 +100,7 @@ class _Members:
         pseudonyms = (
             self.teams.get(membership.team, ()) if membership.team else [membership.account]
         )
-        return (self.accounts[each] for each in pseudonyms if each in self.accounts)
+        return (self.accounts[pseudonym] for pseudonym in pseudonyms if pseudonym in self.accounts)
 
     def hold(self, user: User, membership: Membership, permission: Permission) -> bool:
         if permission in ONLY_PEOPLE and user.kind != UserKind.PERSON:
@@ -110,7 +109,7 @@ class _Members:
 
 
 def rights_in(environment: Environment, history: History) -> list[Right]:
-    """Return who had which right, from the entries; as many queries for any number of people."""
+    """Return the holders of each permission, in a constant number of queries."""
     live = _memberships(history)
     members = _members(live, history)
     return [
@@ -120,9 +119,9 @@ def rights_in(environment: Environment, history: History) -> list[Right]:
 
 
 def administrators(history: History) -> list[User]:
-    """Return the accounts that administer the portal now and existed then: they may do all but sign."""
-    found = User.objects.filter(is_superuser=True, is_active=True, date_joined__lte=history.at)
-    return list(found.order_by("username"))
+    """Return the current superusers whose accounts existed at the time."""
+    superusers = User.objects.filter(is_superuser=True, is_active=True, date_joined__lte=history.at)
+    return list(superusers.order_by("username"))
 
 
 def _holders(
@@ -132,36 +131,35 @@ def _holders(
     members: _Members,
     history: History,
 ) -> list[Holder]:
-    found: dict[str, Holder] = {}
+    holders: dict[str, Holder] = {}
     for membership in live:
         if not membership.holds_in(environment, permission):
             continue
         for user in members.of(membership):
-            if user.pseudonym not in found and members.hold(user, membership, permission):
-                kept = replace(membership, event=history.kept(membership.event))
-                found[user.pseudonym] = Holder(user.display_name, user.pseudonym, user.kind, kept)
-    return sorted(found.values(), key=lambda holder: (holder.name, holder.pseudonym))
-
-
-# ── memberships ──────────────────────────────────────────────────────────────────────────────────
+            if user.pseudonym not in holders and members.hold(user, membership, permission):
+                cited = replace(membership, event=history.kept(membership.event))
+                holders[user.pseudonym] = Holder(
+                    user.display_name, user.pseudonym, user.kind, cited
+                )
+    return sorted(holders.values(), key=lambda holder: (holder.name, holder.pseudonym))
 
 
 def _memberships(history: History) -> list[Membership]:
-    """Return those in force at the moment; one query."""
+    """Return the memberships that were active at the time. Runs one query."""
     live: dict[Any, Membership] = {}
     events = history.events(*_MEMBERSHIPS).filter(project=history.project).order_by("pk")
     for event in history.sound(events):
         data = data_of(event)
         if event.type == CatalogEvent.PROJECT_CREATED:
             if data.get("first_role"):
-                # Whoever makes a project gets its first role, without a further entry.
+                # A project's creator gets its first role without a separate event.
                 first = Membership(event.actor, "", data["first_role"], (), None, event)
                 live.setdefault("first", first)
         elif event.type == CatalogEvent.MEMBERSHIP_GIVEN:
             live[data["membership"]] = _given(event, data)
         else:
             _end(live, data)
-    return [each for each in live.values() if not _has_run_out(each, history.at)]
+    return [membership for membership in live.values() if not _has_run_out(membership, history.at)]
 
 
 def _given(event: Event, data: Mapping[str, Any]) -> Membership:
@@ -187,38 +185,37 @@ def _has_run_out(membership: Membership, at: datetime) -> bool:
     return bool(membership.expires_at) and datetime.fromisoformat(str(membership.expires_at)) <= at
 
 
-# ── who they were about ──────────────────────────────────────────────────────────────────────────
-
-
 def _members(live: Sequence[Membership], history: History) -> _Members:
-    teams = _teams({each.team for each in live if each.team}, history)
-    pseudonyms = {each.account for each in live if each.account}
-    pseudonyms.update(one for members in teams.values() for one in members)
+    teams = _teams({membership.team for membership in live if membership.team}, history)
+    pseudonyms = {membership.account for membership in live if membership.account}
+    pseudonyms.update(pseudonym for members in teams.values() for pseudonym in members)
     return _Members(
-        teams, _active(pseudonyms, history), _verbs({each.role for each in live}, history)
+        teams,
+        _active(pseudonyms, history),
+        _verbs({membership.role for membership in live}, history),
     )
 
 
 def _teams(slugs: set[str], history: History) -> dict[str, set[str]]:
-    """Return who was in each team; one query."""
-    found: dict[str, set[str]] = {slug: set() for slug in slugs}
+    """Return each team's members at the time. Runs one query."""
+    teams: dict[str, set[str]] = {slug: set() for slug in slugs}
     events = history.events(*_TEAMS).filter(facts__object__label__in=slugs).order_by("pk")
     for event in history.sound(events):
-        members = found[event.facts["object"]["label"]]
+        members = teams[event.facts["object"]["label"]]
         if event.type == CatalogEvent.TEAM_MEMBER_ADDED:
             members.add(data_of(event)["account"])
         else:
             members.discard(data_of(event)["account"])
-    return found
+    return teams
 
 
 def _active(pseudonyms: set[str], history: History) -> dict[str, User]:
-    """Return the accounts that were active; two queries."""
+    """Return the accounts that were active at the time. Runs two queries."""
     users = {user.pseudonym: user for user in User.objects.filter(pseudonym__in=pseudonyms)}
     inactive: set[str] = set()
     own = Q(stream__in=[user.audit_stream for user in users.values()])
-    machines = Q(project=history.project, type=CatalogEvent.SERVICE_ACCOUNT_DEACTIVATED)
-    events = history.events(*_ACCOUNTS).filter(own | machines).order_by("pk")
+    service_accounts = Q(project=history.project, type=CatalogEvent.SERVICE_ACCOUNT_DEACTIVATED)
+    events = history.events(*_ACCOUNTS).filter(own | service_accounts).order_by("pk")
     for event in history.sound(events):
         pseudonym = data_of(event).get("account_id") or str(object_id(event))
         if event.type == CatalogEvent.PERSON_REACTIVATED:
@@ -229,8 +226,8 @@ def _active(pseudonyms: set[str], history: History) -> dict[str, User]:
 
 
 def _verbs(slugs: set[str], history: History) -> dict[str, Iterable[str]]:
-    """Return the verbs of each role as they were: today's, with every later change undone; two queries."""
-    found: dict[str, Iterable[str]] = {
+    """Return each role's past permissions by undoing later changes. Runs two queries."""
+    permissions: dict[str, Iterable[str]] = {
         role.slug: role.permissions for role in Role.objects.filter(slug__in=slugs)
     }
     changes: list[EventName] = [CatalogEvent.ROLE_CHANGED]
@@ -238,5 +235,5 @@ def _verbs(slugs: set[str], history: History) -> dict[str, Iterable[str]]:
     for event in history.sound(later):
         changed = data_of(event)["changed"].get("permissions")
         if changed:
-            found[event.facts["object"]["label"]] = changed[0]
-    return found
+            permissions[event.facts["object"]["label"]] = changed[0]
+    return permissions

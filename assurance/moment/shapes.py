@@ -1,7 +1,7 @@
-"""What an entry must say to be counted: the shape in which the portal writes those of its kind.
+"""Validate the structure of the audit events that the point-in-time view reads.
 
-Whoever has the application's sign-in to the database can record past the portal, with anything in place of
-a number or a list. Such an entry is told of, and nothing is computed from it.
+Anyone with the application's database credentials can insert events with arbitrary data. Malformed
+events are reported and otherwise ignored.
 """
 
 from collections.abc import Callable, Mapping
@@ -17,7 +17,7 @@ Shape = Callable[[Any], bool]
 
 
 def _number(value: Any) -> bool:
-    return type(value) is int  # true and false are none
+    return type(value) is int  # excludes bool
 
 
 def _text(value: Any) -> bool:
@@ -39,25 +39,25 @@ def _time(value: Any) -> bool:
         return False
 
 
-def _or_none(shape: Shape) -> Shape:
-    return lambda value: value is None or shape(value)
+def _or_none(validator: Shape) -> Shape:
+    return lambda value: value is None or validator(value)
 
 
 def _verbs_changed(value: Any) -> bool:
     if not isinstance(value, dict):
         return False
-    verbs = value.get("permissions", [[], []])
+    permissions = value.get("permissions", [[], []])
     return (
-        isinstance(verbs, list)
-        and len(verbs) == len(("before", "after"))
-        and all(map(_texts, verbs))
+        isinstance(permissions, list)
+        and len(permissions) == len(("before", "after"))
+        and all(map(_texts, permissions))
     )
 
 
 def _counted(value: Any) -> bool:
     return isinstance(value, list) and all(
-        isinstance(each, dict) and _number(each.get("approval")) and _text(each.get("rule"))
-        for each in value
+        isinstance(item, dict) and _number(item.get("approval")) and _text(item.get("rule"))
+        for item in value
     )
 
 
@@ -108,21 +108,17 @@ _SHAPES: Final[Mapping[str, Mapping[str, Shape]]] = {
     CatalogEvent.SERVICE_ACCOUNT_DEACTIVATED: _OF_AN_ACCOUNT,
     CatalogEvent.ROLE_CHANGED: {"object.label": _text, "data.changed": _verbs_changed},
 }
-"""By the kind of entry: what a moment reads of it. Of the others it reads nothing that has a shape."""
+"""Field validators by event type. Other types have no fields that need validation."""
 
 
 def has_its_shape(event: Event) -> bool:
-    """Whether the entry says what the portal writes of its kind."""
+    """Return whether the event has the fields that Gatehouse writes for its type."""
     return all(
-        shape(part_of(event.facts, part).get(name))
-        for path, shape in _SHAPES.get(event.type, {}).items()
+        validator(part_of(event.facts, part).get(name))
+        for path, validator in _SHAPES.get(event.type, {}).items()
         for part, _, name in [path.partition(".")]
     )
 
 
 def sentence_about(event: Event) -> str:
-    """Say that an entry has another shape."""
-    return (
-        f"Entry {event.pk} ({event.type}) does not say what the portal writes of that kind, so nothing "
-        "here counts on it: somebody recorded it past the portal."
-    )
+    return f"Event {event.pk} ({event.type}) is malformed and was ignored. It was written outside Gatehouse."

@@ -1,1 +1,1 @@
-"""Evidence packs: what an auditor takes away, and verifies without us (docs/evidence-packs.md)."""
+"""Evidence packs: audit exports that can be verified without Gatehouse."""

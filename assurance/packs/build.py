@@ -1,4 +1,4 @@
-"""Build a pack: take the lease, assemble it from one snapshot, keep it, say so in the log."""
+"""Build a pack: acquire its lease, assemble it from one snapshot, store it and record it."""
 
 import hashlib
 import tempfile
@@ -31,7 +31,7 @@ from catalog.log_readers import reach_of
 from common.leases import Lease, LeaseLost, unique_holder
 
 PATIENCE: Final = timedelta(minutes=10)
-"""How long a pack waits for the log to be signed as far as its request."""
+"""How long a pack waits for a signed checkpoint that covers its request."""
 
 _ERASURES: Final = "SELECT count(*) FROM audit_erasure WHERE erased_at IS NOT NULL"
 
@@ -39,11 +39,11 @@ log = structlog.get_logger(__name__)
 
 
 def build(pack_id: int, *, worker: str) -> Pack | None:
-    """Build the pack, unless another worker does or it is finished.
+    """Build the pack, unless it is finished or another worker is building it.
 
     Returns:
-        The pack as it is then; None when there was nothing to do now. What waits for the log to be signed
-        stays waiting, and the sweep tries again.
+        The updated pack, or None if there was nothing to do. A pack that needs a newer
+        checkpoint stays in the waiting state, and the periodic sweep retries it.
     """
     pack = claim(pack_id, worker=worker)
     if pack is None:
@@ -61,7 +61,7 @@ def build(pack_id: int, *, worker: str) -> Pack | None:
 
 @transaction.atomic(durable=True)
 def claim(pack_id: int, *, worker: str) -> Pack | None:
-    """Take the lease of a pack that nobody builds; None when somebody does, or it is finished."""
+    """Acquire the pack's lease. Return None if the pack is finished or already leased."""
     pack = Pack.objects.forgotten().select_for_update(skip_locked=True).filter(pk=pack_id).first()
     if pack is None:
         return None
@@ -70,14 +70,14 @@ def claim(pack_id: int, *, worker: str) -> Pack | None:
 
 
 def _build(pack: Pack) -> Pack:
-    # Rights may have ended since it was asked for.
+    # The requester may have lost access since making the request.
     ensure_may_have(pack.wanted, reach_of(pack.requested_by))
     key = key_in(Path(settings.PACK_KEY_FILE))
     announce(key)
     Path(settings.PACK_SCRATCH).mkdir(mode=0o750, parents=True, exist_ok=True)
-    with tempfile.TemporaryFile(dir=settings.PACK_SCRATCH) as out, snapshot() as seen:
-        erasures = seen.one(_ERASURES, {})
-        built = Assembly(pack, seen, key, Progress(pack)).write(out)
+    with tempfile.TemporaryFile(dir=settings.PACK_SCRATCH) as out, snapshot() as db_snapshot:
+        erasures = db_snapshot.one(_ERASURES, {})
+        built = Assembly(pack, db_snapshot, key, Progress(pack)).write(out)
         pack.sha256 = built.sha256
         _keep(out, pack.stored_name)
     try:
@@ -99,7 +99,7 @@ def _finish(pack: Pack, built: Built, erasures: int) -> Pack:
     pack = Lease(pack, LEASE).lock()
     if Erasure.objects.filter(erased_at__isnull=False).count() != erasures:
         raise NotSealedYet(
-            "Somebody's personal data was erased while the pack was built. It is built again without it."
+            "Personal data was erased during the build. The pack will be rebuilt without it."
         )
     pack.state = PackState.READY
     pack.sha256, pack.size = built.sha256, built.size
@@ -123,7 +123,7 @@ def _finish(pack: Pack, built: Built, erasures: int) -> Pack:
 
 @transaction.atomic(durable=True)
 def fail(pack: Pack, why: str) -> Pack:
-    """Write down why there will be no such pack."""
+    """Mark the pack as failed and record the reason."""
     pack = Lease(pack, LEASE).lock()
     pack.state = PackState.FAILED
     pack.reason = why
@@ -143,10 +143,12 @@ def _wait_or_fail(pack: Pack, error: NotSealedYet) -> Pack:
 
 @transaction.atomic(durable=True)
 def announce(key: PackKey) -> None:
-    """Say in the log which key signs packs, unless it says so already."""
+    """Record the pack signing key in the audit log, unless it is already there."""
     digest = hashlib.sha256(key.blob).hexdigest()
-    known = Event.objects.filter(type=str(PackEvent.KEY_ANNOUNCED), facts__data__key_sha256=digest)
-    if not known.exists():
+    announcements = Event.objects.filter(
+        type=str(PackEvent.KEY_ANNOUNCED), facts__data__key_sha256=digest
+    )
+    if not announcements.exists():
         record(
             PackEvent.KEY_ANNOUNCED,
             subject=TheLog(),
@@ -163,5 +165,5 @@ def _sentence_of(error: Exception) -> str:
     if isinstance(error, CannotBuild):
         return str(error)
     if isinstance(error, DatabaseError):
-        return "The database did not answer while the pack was built. Ask for it again."
-    return "The server has no room for the pack, or cannot write it. Nothing of it was kept."
+        return "The database was unavailable during the build. Create the pack again."
+    return "The pack could not be saved because the server's storage is full or not writable."

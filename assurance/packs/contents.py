@@ -1,4 +1,4 @@
-"""What goes into a pack, in the order in which it is found out."""
+"""Assemble the contents of an evidence pack."""
 
 from array import array
 from collections.abc import Sequence
@@ -41,11 +41,13 @@ WHERE s.stream = 'change-request/' || s.number AND l.idx < %(size)s ORDER BY 1
 """
 _CHANGE_MANAGEMENT: Final = "cm-3"
 _AUDIT_RECORDS: Final = "au-10"
+# Part of the pack format, so it does not follow the package version.
+_SYSTEM_VERSION: Final = "1"
 
 
 @dataclass(frozen=True)
 class Built:
-    """What became of it."""
+    """The hashes and sizes of a finished pack."""
 
     sha256: str
     size: int
@@ -56,7 +58,7 @@ class Built:
 
 @dataclass
 class Assembly:
-    """Puts one pack together. Everything is read in one snapshot and streams to disk."""
+    """Assembles one pack, reading from a single snapshot and streaming to disk."""
 
     pack: Pack
     snapshot: Snapshot
@@ -64,10 +66,10 @@ class Assembly:
     progress: Progress
 
     def write(self, out: IO[bytes]) -> Built:
-        """Write the ZIP.
+        """Write the ZIP file.
 
         Raises:
-            CannotBuild: the log is not sealed, was changed, or the scope names what is not there.
+            CannotBuild: The log is not sealed or was modified, or the scope is invalid.
         """
         archive = Archive(settings.PACK_SCRATCH)
         try:
@@ -80,59 +82,59 @@ class Assembly:
     @property
     def _request(self) -> int:
         if self.pack.request_event is None:
-            raise ValueError("A pack is requested with an event.")
+            raise ValueError("The pack has no request event.")
         return self.pack.request_event
 
     def _fill(self, archive: Archive, log: SealedLog) -> int:
-        scope, parts = self.pack.wanted, SOURCES
+        scope, sources = self.pack.wanted, SOURCES
         parameters = {**scope.parameters, "size": log.size}
-        self.progress.step("Find the entries", 1)
-        indexes = indexes_in_scope(self.snapshot, scope, parts, log.size)
+        self.progress.step("Find entries", 1)
+        indexes = indexes_in_scope(self.snapshot, scope, sources, log.size)
         log.add_word(archive)
-        self.progress.step("Prove the tree", log.size)
-        wanted = None if scope.mode == Mode.FULL else {index // WIDTH for index in indexes}
-        log.add_tiles(archive, wanted, self.progress.at)
+        self.progress.step("Verify Merkle tree", log.size)
+        tile_indexes = None if scope.mode == Mode.FULL else {index // WIDTH for index in indexes}
+        log.add_tiles(archive, tile_indexes, self.progress.at)
         stamped = stamped_checkpoints(self.snapshot, log, scope, self._request)
         add_stamps(archive, log, stamped)
         statement = Statement()
         self._entries(archive, log, indexes, statement)
-        self._lists(archive, parts, parameters, statement, scope)
-        samples = self._samples(archive, parts, log, scope)
+        self._lists(archive, sources, parameters, statement, scope)
+        samples = self._samples(archive, sources, log, scope)
         self._words(archive, log, scope, statement, samples, stamped)
         return len(indexes)
 
     def _entries(
         self, archive: Archive, log: SealedLog, indexes: "array[int]", statement: Statement
     ) -> None:
-        self.progress.step("Write the entries", len(indexes))
+        self.progress.step("Write entries", len(indexes))
         files = EventFiles(self.key, log.checkpoint.origin)
         files.add_to(archive, self.snapshot, indexes, statement, self.progress.at)
 
     def _lists(
         self,
         archive: Archive,
-        parts: Sequence[PopulationSource],
+        sources: Sequence[PopulationSource],
         parameters: dict[str, Any],
         statement: Statement,
         scope: Scope,
     ) -> None:
-        populations = [each for part in parts for each in part.populations]
-        self.progress.step("Draw the lists", len(populations))
+        populations = [population for source in sources for population in source.populations]
+        self.progress.step("Export lists", len(populations))
         for number, population in enumerate(populations, 1):
             statement.draw(archive, self.snapshot, population, parameters)
             self.progress.at(number)
         if scope.control:
             add_control(archive, self.snapshot, statement, scope, parameters)
-        self.progress.step("Count on both sides", 1)
-        statement.compare(self.snapshot, parts, parameters)
+        self.progress.step("Reconcile counts", 1)
+        statement.compare(self.snapshot, sources, parameters)
 
     def _samples(
-        self, archive: Archive, parts: Sequence[PopulationSource], log: SealedLog, scope: Scope
+        self, archive: Archive, sources: Sequence[PopulationSource], log: SealedLog, scope: Scope
     ) -> list[Sample]:
-        numbers = self._sealed_changes(parts, scope, log.size)
+        numbers = self._sealed_changes(sources, scope, log.size)
         chosen = choose(numbers, scope, log.checkpoint.root)
-        self.progress.step("Show the samples", len(chosen))
-        streams = streams_of(self.snapshot, parts, chosen, scope)
+        self.progress.step("Add samples", len(chosen))
+        streams = streams_of(self.snapshot, sources, chosen, scope)
         samples = []
         for at, number in enumerate(chosen, 1):
             samples.append(add_sample(archive, self.snapshot, log, number, streams[number]))
@@ -140,14 +142,16 @@ class Assembly:
         return samples
 
     def _sealed_changes(
-        self, parts: Sequence[PopulationSource], scope: Scope, size: int
+        self, sources: Sequence[PopulationSource], scope: Scope, size: int
     ) -> list[int]:
         parameters = {**scope.parameters, "size": size}
         return [
             row[0]
-            for part in parts
-            if part.streams
-            for row in self.snapshot.rows(_SEALED_CHANGES.format(streams=part.streams), parameters)
+            for source in sources
+            if source.streams
+            for row in self.snapshot.rows(
+                _SEALED_CHANGES.format(streams=source.streams), parameters
+            )
         ]
 
     def _words(
@@ -159,25 +163,25 @@ class Assembly:
         samples: Sequence[Sample],
         stamped: Sequence[StampedCheckpoint],
     ) -> None:
-        self.progress.step("Write the report", 3)
-        about = self._about(log, scope, stamped)
-        statement.add_to(archive, about, scope)
+        self.progress.step("Write report", 3)
+        metadata = self._about(log, scope, stamped)
+        statement.add_to(archive, metadata, scope)
         archive.add("scope.json", _json(scope.document))
         archive.add("allowed_signers", self.key.allowed_signers(log.checkpoint.origin))
         seed = f"{log.checkpoint.origin} {log.size} {log.checkpoint.root.hex()} {scope.document}"
-        self._for_tools(archive, about, seed, statement, samples)
+        self._for_tools(archive, metadata, seed, statement, samples)
         self.progress.at(1)
-        archive.add("README.txt", readme(scope, log, self.key, about["time_stamps"]).encode())
-        archive.add("report.pdf", report_of(about, scope, statement, samples))
+        archive.add("README.txt", readme(scope, log, self.key, metadata["time_stamps"]).encode())
+        archive.add("report.pdf", report_of(metadata, scope, statement, samples))
         self.progress.at(2)
-        archive.add("index.html", page_of(about, scope, log, statement, samples))
+        archive.add("index.html", page_of(metadata, scope, log, statement, samples))
         with open(gatehouse_verify.__file__, "rb") as verifier:  # noqa: PTH123 -- a module's own path
             archive.copy("gatehouse_verify.py", verifier)
 
     def _about(
         self, log: SealedLog, scope: Scope, stamped: Sequence[StampedCheckpoint]
     ) -> dict[str, Any]:
-        """Return what the statement says before its counts; nothing of it depends on the clock."""
+        """Return the statement's metadata. It does not depend on the current time."""
         at = self.snapshot.one(_RECEIPT, {"event": self.pack.request_event})
         tree = {
             "origin": log.checkpoint.origin,
@@ -188,35 +192,35 @@ class Assembly:
             "pack": self.pack.pk,
             "requested_at": in_utc(at),
             "requested_by": self.pack.requested_by.pseudonym,
-            "system": {"name": "Gatehouse", "version": settings.SPECTACULAR_SETTINGS["VERSION"]},
+            "system": {"name": "Gatehouse", "version": _SYSTEM_VERSION},
             "log": tree,
-            "time_stamps": [each.document for each in stamped],
+            "time_stamps": [item.document for item in stamped],
             "scope": scope.document,
         }
 
     def _for_tools(
         self,
         archive: Archive,
-        about: dict[str, Any],
+        metadata: dict[str, Any],
         seed: str,
         statement: Statement,
         samples: Sequence[Sample],
     ) -> None:
-        at = about["requested_at"]
+        at = metadata["requested_at"]
         changes = [sample.change for sample in samples]
         attested = declarations(changes, seed=seed, at=at)
         archive.add("formats/cyclonedx-attestations.json", _json(attested))
         members = archive.hashes
-        files = [each.path for each in statement.files]
+        files = [file.path for file in statement.files]
         results = assessment_results(
             Results(
                 seed=seed,
                 at=at,
-                since=about["scope"]["since"] or at,
+                since=metadata["scope"]["since"] or at,
                 title=f"Evidence pack {self.pack.pk}",
                 findings=[
-                    Finding(each.check, each.expected, each.actual, _control_of(each.check))
-                    for each in statement.compared
+                    Finding(item.check, item.expected, item.actual, _control_of(item.check))
+                    for item in statement.compared
                 ],
                 files=[(path, members[path]) for path in sorted(files)],
             )
@@ -224,7 +228,7 @@ class Assembly:
         archive.add("formats/oscal-assessment-results.json", _json(results))
 
     def _close(self, archive: Archive, out: IO[bytes], log: SealedLog, entries: int) -> Built:
-        self.progress.step("Sign and put together", 1)
+        self.progress.step("Sign and package", 1)
         manifest = archive.manifest
         archive.add("MANIFEST.sha256", manifest)
         archive.add("MANIFEST.sha256.sig", self.key.sign_file(manifest))
@@ -235,7 +239,7 @@ class Assembly:
 
 
 def _control_of(check: str) -> str:
-    """Return the control that a comparison speaks to: records of changes, or the records' own order."""
+    """Map a reconciliation check to a NIST SP 800-53 control by the first word of its name."""
     return _AUDIT_RECORDS if check.startswith(("Events", "Leaves")) else _CHANGE_MANAGEMENT
 
 

@@ -1,4 +1,4 @@
-"""The control that a pack is about: what it asks, how its checks stand, and each case of each check."""
+"""Add a control to a pack: its requirement, its check results and every checked record."""
 
 from typing import Any, Final
 
@@ -15,15 +15,19 @@ from assurance.packs.statement import Statement
 from assurance.packs.zip_file import Archive
 
 _COLUMNS: Final = {
-    "about": "Kind of the record that the case is about",
-    "id": "Its key",
-    "label": "Its name for people",
-    "at": "When the case began (UTC); empty when it is of no time",
-    "holds": "Y when the rule holds in this case, N when it is an exception",
-    "why": "What is wrong if the rule does not hold; to be read only beside an N. In an "
-    "informational list: the details of the record",
-    "cases": "How many cases the line stands for: 1, but in lists that count many at once; 0 in an "
-    "informational list",
+    "about": "Type of the checked record",
+    "id": "Key of the record",
+    "label": "Display name of the record",
+    "at": "Time of the record (UTC); empty if it has none",
+    "holds": "Y if the record passes the check, N if it is an exception",
+    "why": (
+        "Reason for the exception; applies only to rows marked N. In an informational list: "
+        "details of the record"
+    ),
+    "cases": (
+        "Number of cases that the row represents: usually 1, more in aggregated rows, 0 in an "
+        "informational list"
+    ),
 }
 
 
@@ -34,35 +38,39 @@ def add_control(
     scope: Scope,
     parameters: dict[str, Any],
 ) -> None:
-    """Add ``control.json``, and a list per check; what is about the whole portal only in a pack about it.
+    """Add ``control.json`` and one list per check.
+
+    Lists of instance-wide checks are included only in packs that cover all projects.
 
     Raises:
-        CannotBuild: the catalogue has lost the control since.
+        CannotBuild: The control was removed from the catalog.
     """
     control = control_named(scope.control or "")
     if control is None:
-        raise CannotBuild(f"There is no control {scope.control} any more.")
+        raise CannotBuild(f"Control {scope.control} no longer exists.")
     whole = scope.project is None
     rows = snapshot.all(statement_for(control.checks), {**parameters, "shown": 0})
-    found = results_of(control.checks, rows, whole=whole)
-    answer = Answer(control=control, results=[found[check.name] for check in control.checks])
-    statement.control = _document(answer)
+    results = results_of(control.checks, rows, whole=whole)
+    control_result = Answer(
+        control=control, results=[results[check.name] for check in control.checks]
+    )
+    statement.control = _document(control_result)
     archive.add("control.json", _json(statement.control))
     for check in control.checks:
         if whole or not check.of_portal:
-            listed = Population(
+            population = Population(
                 name=f"check-{check.name}",
                 title=check.title,
                 source=tuple(check.source),
                 sql=rows_of(check),
                 columns=_COLUMNS,
             )
-            statement.draw(archive, snapshot, listed, parameters)
+            statement.draw(archive, snapshot, population, parameters)
 
 
-def _document(answer: Answer) -> dict[str, Any]:
-    control = answer.control
-    framework = next(each for each in frameworks() if each.key == control.framework)
+def _document(control_result: Answer) -> dict[str, Any]:
+    control = control_result.control
+    framework = next(candidate for candidate in frameworks() if candidate.key == control.framework)
     return {
         "control": control.name,
         "framework": framework.title,
@@ -70,18 +78,18 @@ def _document(answer: Answer) -> dict[str, Any]:
         "title": control.title,
         "asks": control.asks,
         "left_to": control.left_to,
-        "standing": str(answer.standing),
+        "standing": str(control_result.standing),
         "checks": [
             {
-                "name": each.check.name,
-                "title": each.check.title,
-                "counted": each.check.cases,
-                "cases": each.cases,
-                "exceptions": each.exceptions,
-                "standing": str(each.standing),
-                **({"listed_count": each.listed_count} if each.check.informational else {}),
+                "name": result.check.name,
+                "title": result.check.title,
+                "counted": result.check.cases,
+                "cases": result.cases,
+                "exceptions": result.exceptions,
+                "standing": str(result.standing),
+                **({"listed_count": result.listed_count} if result.check.informational else {}),
             }
-            for each in answer.results
+            for result in control_result.results
         ],
     }
 

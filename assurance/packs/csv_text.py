@@ -1,8 +1,9 @@
-"""CSV as RFC 4180 has it, and without what a spreadsheet would take for a formula.
+"""RFC 4180 CSV output with protection against spreadsheet formula injection.
 
-A cell that begins with ``=``, ``+``, ``-`` or ``@`` (or their full-width forms), perhaps after blanks, or
-with a tab or a line end, gets an apostrophe before it, and so does one that begins with such an apostrophe
-already: so the guard can be taken off again. The list is that of OWASP's page on CSV injection, and blanks.
+A cell gets a leading apostrophe if it starts with a tab or line break, or with ``=``, ``+``, ``-``
+or ``@`` (including full-width forms, and after optional whitespace). Cells that already look
+escaped get another apostrophe, so the escaping is reversible. The characters follow OWASP's CSV
+injection guidance, plus whitespace.
 """
 
 import re
@@ -17,11 +18,11 @@ FORMULAS: Final = "=+-@\uff1d\uff0b\uff0d\uff20"
 _FORMULA: Final = re.compile(rf"'*(?:[{BLANKS}]*[{re.escape(FORMULAS)}]|[\t\r\n])")
 _QUOTED: Final = re.compile(r'[",\r\n]')
 _SUSPECT: Final = frozenset(f"'{BLANKS}{FORMULAS}")
-"""First characters of few cells: most are written as they are, after one look."""
+"""Leading characters that may need escaping. Other cells take the fast path."""
 
 
 def cell(value: Any) -> str:
-    """Return a value as a cell: nothing is empty, a yes or no is Y or N, a time is UTC."""
+    """Format a value as a cell. None is empty, booleans are Y or N, and times are in UTC."""
     if type(value) is str and value[:1] not in _SUSPECT and _QUOTED.search(value) is None:
         return value
     if value is None:
@@ -40,10 +41,10 @@ def _careful(text: str) -> str:
 
 
 def line(values: Sequence[Any]) -> str:
-    """Return one row with its end. One empty cell alone is quoted, or it were no row at all."""
+    """Format one row with its line ending. A single empty cell is quoted to keep the row."""
     return (",".join(map(cell, values)) or '""') + "\r\n"
 
 
 def document(header: Sequence[str], rows: Iterable[Sequence[Any]]) -> bytes:
-    """Return a whole small file."""
+    """Return a complete CSV file, built in memory."""
     return "".join([line(header), *map(line, rows)]).encode()

@@ -1,4 +1,4 @@
-"""Give a pack to somebody; that they took it is an event."""
+"""Download an evidence pack and record the download."""
 
 from typing import IO, Any
 
@@ -14,30 +14,28 @@ from catalog.log_readers import reach_of
 
 
 def download(pack: Pack, *, by: Any) -> IO[bytes]:
-    """Record the download and return the ZIP, open for reading.
+    """Record the download and return the open ZIP file.
 
     Raises:
-        PackNotAllowed: the account may not read what is in it.
-        PackNotReady: it is not built, or its file was removed or is lost.
+        PackNotAllowed: The user cannot read the pack's content.
+        PackNotReady: The pack is not built, or its file was removed or is missing.
     """
     ensure_may_have(pack.wanted, reach_of(by))
     if pack.state != PackState.READY:
         raise PackNotReady(
-            f"The {pack} is {pack.get_state_display().lower()}; there is no file yet."
+            f"Cannot download {pack} because it is not ready (status: {pack.get_state_display().lower()})."
         )
     if pack.removed_at:
         raise PackNotReady(
-            f"The file of the {pack} was removed on {pack.removed_at:%d %B %Y}: somebody named in it was "
-            "erased, or its time was over. Ask for the same pack again; it holds what may still be shown."
+            f"The file of {pack} was removed on {pack.removed_at:%d %B %Y} because it contained "
+            "erased personal data or its retention period ended. Create the pack again."
         )
     try:
-        opened: IO[bytes] = storages["packs"].open(pack.stored_name, "rb")
+        stream: IO[bytes] = storages["packs"].open(pack.stored_name, "rb")
     except FileNotFoundError as error:
-        raise PackNotReady(
-            f"The file of the {pack} is not there any more. Ask for the same pack again."
-        ) from error
+        raise PackNotReady(f"The file of {pack} is missing. Create the pack again.") from error
     _record(pack, by=by)
-    return opened
+    return stream
 
 
 @transaction.atomic(durable=True)

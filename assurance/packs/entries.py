@@ -1,4 +1,4 @@
-"""The entries that go into a pack: which they are, and their lines."""
+"""Select and read the log entries that belong in a pack."""
 
 import hashlib
 from array import array
@@ -25,17 +25,17 @@ WHERE l.idx = ANY(%(indexes)s) ORDER BY l.idx
 def indexes_in_scope(
     snapshot: Snapshot, scope: Scope, sources: Sequence[PopulationSource], size: int
 ) -> "array[int]":
-    """Return the leaf indexes of the entries in scope, rising: eight bytes for each.
+    """Return the ascending leaf indexes of the entries in scope, using eight bytes each.
 
-    They are every entry of the streams that belong to the changes in scope; and when the scope is a whole
-    project (or the whole portal), whatever else happened there in the period.
+    This covers every stream of the changes in scope. If the scope is a whole project or all
+    projects, it also covers their other events in the period.
     """
     streams = " UNION ALL ".join(
         f"SELECT stream FROM ({source.streams}) AS s (number, stream, in_sample)"  # noqa: S608 -- constants
         for source in sources
         if source.streams
     )
-    also = (
+    other_events = (
         f"(%(project)s::text IS NULL OR e.project = %(project)s) AND {PERIOD}"
         if scope.is_everything
         else "false"
@@ -43,7 +43,7 @@ def indexes_in_scope(
     sql = f"""
         WITH streams AS MATERIALIZED (SELECT DISTINCT stream FROM ({streams or "SELECT ''"}) s (stream))
         SELECT l.idx FROM audit_event e JOIN audit_leaf l ON l.event_id = e.id
-        WHERE l.idx < %(size)s AND (e.stream IN (SELECT stream FROM streams) OR {also})
+        WHERE l.idx < %(size)s AND (e.stream IN (SELECT stream FROM streams) OR {other_events})
         ORDER BY l.idx
     """  # noqa: S608 -- constants
     parameters = {**scope.parameters, "size": size}
@@ -54,16 +54,16 @@ def sealed_entries(snapshot: Snapshot, indexes: Sequence[int]) -> Iterator[Seale
     """Yield the entries with these indexes.
 
     Raises:
-        CannotBuild: an entry's bytes no longer hash to its leaf.
+        CannotBuild: An entry does not match its leaf hash.
     """
     for start in range(0, len(indexes), _BATCH):
-        some = list(indexes[start : start + _BATCH])
+        batch = list(indexes[start : start + _BATCH])
         for index, event_id, uid, raw, leaf in snapshot.all(
-            _BY_INDEX, {"indexes": some}, binary=True
+            _BY_INDEX, {"indexes": batch}, binary=True
         ):
             if hashlib.sha256(b"\x00" + raw).digest() != leaf:
                 raise CannotBuild(
-                    f"Entry {index} ({uid}) is not the one that was put into the log: its bytes were "
-                    "changed. No pack is built from it."
+                    f"Cannot build the pack: entry {index} ({uid}) was modified and no longer "
+                    "matches its leaf hash."
                 )
             yield Sealed(index, event_id, str(uid), raw, leaf.hex(), orjson.loads(raw))

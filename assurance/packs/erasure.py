@@ -1,4 +1,4 @@
-"""Packs that name somebody whose data is erased, and the removal of their files."""
+"""Find and remove packs that mention an erased user."""
 
 import zipfile
 from typing import IO, Final
@@ -11,40 +11,40 @@ _CHUNK: Final = 1 << 20
 
 
 def naming(subject: str) -> list[int]:
-    """Return the packs that are kept and name the person: the pseudonym stands wherever the name does."""
-    found = []
+    """Return the IDs of stored packs that contain the pseudonym, which accompanies every name."""
+    pack_ids = []
     for pack in Pack.objects.filter(state=PackState.READY, removed_at=None).order_by("pk"):
         try:
             with storages["packs"].open(pack.stored_name) as stream:
                 if _names(stream, subject.encode()):
-                    found.append(pack.pk)
+                    pack_ids.append(pack.pk)
         except FileNotFoundError:
             continue
-    return found
+    return pack_ids
 
 
 def remove_file(pack: Pack) -> None:
-    """Remove a pack's file; the pack stays on record, and can be asked for again. Twice is no harm."""
+    """Delete a pack's file but keep its record. Idempotent."""
     if pack.sha256 and storages["packs"].exists(pack.stored_name):
         storages["packs"].delete(pack.stored_name)
 
 
 def remove_files_of_removed_packs() -> None:
-    """Remove the files of packs that are marked; what a run left that died in between, too."""
+    """Delete the files of packs marked as removed, including leftovers from interrupted runs."""
     for pack in Pack.objects.filter(removed_at__isnull=False).order_by("pk"):
         remove_file(pack)
 
 
-def _names(stream: IO[bytes], word: bytes) -> bool:
+def _names(stream: IO[bytes], needle: bytes) -> bool:
     with zipfile.ZipFile(stream) as archive:
-        return any(_occurs(archive, member, word) for member in archive.infolist())
+        return any(_occurs(archive, member, needle) for member in archive.infolist())
 
 
-def _occurs(archive: zipfile.ZipFile, member: zipfile.ZipInfo, word: bytes) -> bool:
+def _occurs(archive: zipfile.ZipFile, member: zipfile.ZipInfo, needle: bytes) -> bool:
     with archive.open(member) as content:
         tail = b""
         while chunk := content.read(_CHUNK):
-            if word in tail + chunk:
+            if needle in tail + chunk:
                 return True
-            tail = chunk[-len(word) :]
+            tail = chunk[-len(needle) :]
     return False

@@ -1,15 +1,15 @@
-"""Why a pack is not made or not given."""
+"""Errors raised when requesting, building or downloading a pack."""
 
 from typing import ClassVar
 
 
 class PackRefused(Exception):
-    """What was asked for makes no sense.
+    """The pack request is invalid.
 
     Attributes:
-        code: stable word for machines.
-        sentence: for people; says what would do.
-        field: the field at fault, empty when it is none.
+        code: A stable, machine-readable error code.
+        sentence: The user-facing message.
+        field: The invalid field, if any.
     """
 
     code: ClassVar[str] = "invalid"
@@ -21,20 +21,20 @@ class PackRefused(Exception):
 
 
 class PackNotAllowed(PackRefused):
-    """The account may not read what the pack would hold."""
+    """The user cannot read the pack's content."""
 
     code = "not_permitted"
 
 
 class PackNotReady(PackRefused):
-    """It is still being built, or could not be."""
+    """The pack has no file to download."""
 
     code = "wrong_moment"
 
 
 class CannotBuild(Exception):
-    """The pack cannot be built as things stand; the message is a sentence."""
+    """The pack cannot be built. The message is shown to the user."""
 
 
 class NotSealedYet(CannotBuild):
-    """What the pack is asked for is not under a signed checkpoint yet. Trying again may help."""
+    """No signed checkpoint covers the request yet. A retry may succeed."""

@@ -1,4 +1,4 @@
-"""The files that go over every entry in scope: the same events in four formats, written in one pass."""
+"""Write all entries in scope in four formats, in a single pass."""
 
 from array import array
 from collections.abc import Callable, Sequence
@@ -20,7 +20,7 @@ from audit.sealed_entry import Sealed
 from audit.streaming.ocsf import ocsf
 
 _CHUNK: Final = 512
-"""Lines that are written at once."""
+"""Lines per write."""
 
 _COLUMNS: Final = (
     "leaf_index", "event", "at", "stream", "number", "type", "outcome", "actor", "actor_kind", "project",
@@ -32,7 +32,7 @@ _SOURCE: Final = ("audit_event", "audit_leaf")
 
 @dataclass
 class _Lines:
-    """One file that is being written."""
+    """A buffered, line-counting writer for one file."""
 
     out: MemberWriter
     waiting: list[bytes] = field(default_factory=list)
@@ -51,10 +51,10 @@ class _Lines:
 
 _TABLE: Final = "formats/events.csv"
 _FILES: Final = {
-    "formats/events.jsonl": "Every entry, byte for byte, with its place in the log",
-    _TABLE: "The same events as a table",
-    "formats/ocsf.jsonl": "The same events as OCSF",
-    "formats/approvals.intoto.jsonl": "Signatures as in-toto statements",
+    "formats/events.jsonl": "The exact bytes of every entry, with its log index",
+    _TABLE: "Events as CSV",
+    "formats/ocsf.jsonl": "Events in OCSF format",
+    "formats/approvals.intoto.jsonl": "Approvals as in-toto statements",
 }
 
 
@@ -72,34 +72,34 @@ class EventFiles:
         snapshot: Snapshot,
         indexes: "array[int]",
         statement: Statement,
-        tick: Callable[[int], None],
+        on_progress: Callable[[int], None],
     ) -> None:
-        """Add the files."""
+        """Add the files to the archive and list them in the statement."""
         with ExitStack() as stack:
             files = [_Lines(stack.enter_context(archive.adding(name))) for name in _FILES]
             files[1].out.write(line(_COLUMNS).encode())
             for number, sealed in enumerate(sealed_entries(snapshot, indexes), 1):
                 self._write(sealed, files)
                 if not number % _CHUNK:
-                    tick(number)
-            for each in files:
-                each.flush()
+                    on_progress(number)
+            for file in files:
+                file.flush()
         columns = statement.explained(_COLUMNS)
         statement.files += [
-            Listed(name, title, each.rows, _SOURCE, columns=columns if name == _TABLE else {})
-            for (name, title), each in zip(_FILES.items(), files, strict=True)
+            Listed(name, title, buffer.rows, _SOURCE, columns=columns if name == _TABLE else {})
+            for (name, title), buffer in zip(_FILES.items(), files, strict=True)
         ]
 
     def _write(self, sealed: Sealed, files: Sequence[_Lines]) -> None:
-        whole, table, ocsf_lines, statements = files
-        whole.add(sealed.line)
+        jsonl, table, ocsf_lines, statements = files
+        jsonl.add(sealed.line)
         table.add(line(_row(sealed)).encode())
         ocsf_lines.add(orjson.dumps(ocsf(sealed)) + b"\n")
         stream = sealed.entry["s"]
         if sealed.body["type"] == "releases.submitted":
             data = part_of(sealed.body, "data")
             name = f"{sealed.body.get('project')} {data.get('release')}"
-            # What says so once more was recorded past the portal.
+            # Keep the first submission. A duplicate can only have been written outside Gatehouse.
             self._releases.setdefault(stream, (name, str(data.get("content_digest"))))
         elif is_signature(sealed) and stream in self._releases:
             document = statement_of(sealed, self._releases[stream], self.origin)
@@ -108,7 +108,7 @@ class EventFiles:
 
 def _row(sealed: Sealed) -> Sequence[Any]:
     entry, body = sealed.entry, sealed.body
-    thing = body.get("object") or {}
+    subject = body.get("object") or {}
     return (
         sealed.index,
         sealed.uid,
@@ -120,9 +120,9 @@ def _row(sealed: Sealed) -> Sequence[Any]:
         body["actor"]["id"],
         body["actor"].get("kind"),
         body.get("project"),
-        thing.get("type"),
-        thing.get("id"),
-        thing.get("label"),
+        subject.get("type"),
+        subject.get("id"),
+        subject.get("label"),
         (body.get("source") or {}).get("channel"),
         entry["db"],
         sealed.leaf_hash,

@@ -1,4 +1,4 @@
-"""What people ask for when they want a pack. What makes sense, the request itself checks."""
+"""The form for creating an evidence pack. ``request_pack`` does the remaining validation."""
 
 import re
 from typing import Any, Final
@@ -12,31 +12,40 @@ from catalog.log_readers import Reach
 
 _NUMBERS: Final = re.compile(r"\s*(?:CR-)?([0-9]{1,18})\s*", re.IGNORECASE)
 _MODES: Final = (
-    (Mode.PART, "The entries in scope, each with its proof"),
-    (Mode.FULL, "Every entry of the log, so that anybody can draw the lists anew"),
+    (Mode.PART, "Entries in scope, with proofs"),
+    (Mode.FULL, "Full audit log, so that the lists can be recomputed"),
 )
 
 
 def _controls() -> list[tuple[str, Any]]:
-    """Return every control, by framework."""
+    """Return the controls that have checks, grouped by framework."""
     groups = [
-        (of.title, [(each.name, f"{each.id}: {each.title}") for each in of.controls if each.checks])
-        for of in frameworks()
+        (
+            framework.title,
+            [
+                (control.name, f"{control.id}: {control.title}")
+                for control in framework.controls
+                if control.checks
+            ],
+        )
+        for framework in frameworks()
     ]
-    return [("", "None in particular"), *groups]
+    return [("", "No specific control"), *groups]
 
 
 class _Numbers(forms.CharField):
-    """Change requests by their labels: ``CR-12, CR-14``."""
+    """A comma-separated list of change requests, such as ``CR-12, CR-14``."""
 
     def clean(self, value: Any) -> Any:
-        typed: str = super().clean(value)
-        if not typed.strip():
+        text: str = super().clean(value)
+        if not text.strip():
             return None
-        found = [_NUMBERS.fullmatch(each) for each in typed.strip(", ").split(",")]
-        if not all(found):
-            raise forms.ValidationError("List change requests with commas, such as CR-12, CR-14.")
-        return tuple(int(each[1]) for each in found if each)
+        matches = [_NUMBERS.fullmatch(item) for item in text.strip(", ").split(",")]
+        if not all(matches):
+            raise forms.ValidationError(
+                "Separate change requests with commas, such as CR-12, CR-14."
+            )
+        return tuple(int(item[1]) for item in matches if item)
 
 
 class NewPackForm(forms.Form):
@@ -47,67 +56,69 @@ class NewPackForm(forms.Form):
         label="Environment",
         required=False,
         max_length=63,
-        help_text="All of them unless you name one.",
+        help_text="Leave empty to include all environments.",
     )
     since = DayField(label="From", required=False)
     until = DayField(
         label="To",
         required=False,
-        help_text="A change is in the period when something happened to it then. Both days are included.",
+        help_text="Includes changes with any activity in the period. Both dates are inclusive.",
     )
     change_requests = _Numbers(
-        label="Only these change requests",
+        label="Change requests",
         required=False,
         max_length=20_000,
-        help_text="CR-12, CR-14",
+        help_text="Limit the pack to these change requests, such as CR-12, CR-14.",
     )
     control = forms.ChoiceField(
         label="Control",
         required=False,
         choices=_controls,
-        help_text="Its checks go into the pack, case by case.",
+        help_text="Includes every record that the control's checks evaluate.",
     )
-    mode = forms.ChoiceField(label="The log", choices=_MODES, initial=Mode.PART)
+    mode = forms.ChoiceField(label="Audit log content", choices=_MODES, initial=Mode.PART)
     samples = forms.IntegerField(
-        label="Samples",
+        label="Sample size",
         min_value=0,
         max_value=MOST_SAMPLES,
         initial=USUAL_SAMPLES,
-        help_text="How many changes are drawn and shown with entries, proofs, names and attachments.",
+        help_text="The number of changes to include in full, with entries, proofs, names and attachments.",
     )
     sampled = _Numbers(
-        label="Or show these", required=False, max_length=5_000, help_text="Instead of drawn ones."
+        label="Specific samples",
+        required=False,
+        max_length=5_000,
+        help_text="Change requests to use instead of a random sample.",
     )
     purpose = forms.CharField(
-        label="What it is for",
+        label="Purpose",
         required=False,
         max_length=LONGEST_PURPOSE,
-        help_text="Stands in the pack.",
+        help_text="Included in the pack.",
     )
 
     def __init__(self, reach: Reach, data: Any = None, **options: Any) -> None:
         super().__init__(data, **options)
-        every = [("", "All projects")] if reach.whole else []
+        all_choice = [("", "All projects")] if reach.whole else []
         project = self.fields["project"]
         if isinstance(project, forms.ChoiceField):
-            project.choices = [*every, *((slug, slug) for slug in reach.projects)]
+            project.choices = [*all_choice, *((slug, slug) for slug in reach.projects)]
         if not reach.whole:
             del self.fields["mode"]
 
     @property
     def scope(self) -> Scope:
-        """What was asked for."""
-        asked = self.cleaned_data
-        until = asked["until"]
+        cleaned = self.cleaned_data
+        until = cleaned["until"]
         return Scope(
-            project=asked["project"] or None,
-            environment=asked["environment"] or None,
-            change_requests=asked["change_requests"],
-            control=asked["control"] or None,
-            since=begin_of(asked["since"]) if asked["since"] else None,
+            project=cleaned["project"] or None,
+            environment=cleaned["environment"] or None,
+            change_requests=cleaned["change_requests"],
+            control=cleaned["control"] or None,
+            since=begin_of(cleaned["since"]) if cleaned["since"] else None,
             until=end_of(until) if until else None,
-            mode=Mode(asked.get("mode") or Mode.PART),
-            samples=asked["samples"],
-            sampled=asked["sampled"],
-            purpose=asked["purpose"],
+            mode=Mode(cleaned.get("mode") or Mode.PART),
+            samples=cleaned["samples"],
+            sampled=cleaned["sampled"],
+            purpose=cleaned["purpose"],
         )

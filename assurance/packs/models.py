@@ -1,4 +1,4 @@
-"""The pack that somebody asked for: the row is the work, whoever holds the lease does it."""
+"""The evidence pack model. Each row is also the build job, which a worker leases."""
 
 from typing import TYPE_CHECKING, Any
 
@@ -14,8 +14,6 @@ if TYPE_CHECKING:
 
 
 class PackState(models.TextChoices):
-    """Where a pack stands."""
-
     WAITING = "waiting", "Waiting"
     BUILDING = "building", "Building"
     READY = "ready", "Ready"
@@ -23,14 +21,12 @@ class PackState(models.TextChoices):
 
 
 class PackQuerySet(models.QuerySet["Pack"]):
-    """Reads of packs."""
-
     def within(self, reach: "Reach") -> "PackQuerySet":
-        """Return the packs that hold nothing but what the reader may read."""
+        """Return the packs whose entire content the user can read."""
         return self if reach.whole else self.filter(project__in=reach.projects)
 
     def forgotten(self) -> "PackQuerySet":
-        """Return those that nobody works on: lost nudges, silent workers, logs that were not sealed yet."""
+        """Return the packs that are waiting or whose build lease has expired."""
         now = timezone.now()
         return self.filter(
             Q(state=PackState.WAITING) | Q(state=PackState.BUILDING, lease_until__lte=now)
@@ -43,12 +39,12 @@ class Pack(models.Model):
     requested_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     created_at = models.DateTimeField(auto_now_add=True)
     request_event = models.BigIntegerField(null=True)
-    """The event of its request: the pack holds the log as far as a checkpoint that covers it."""
+    """The ID of the request event. The pack uses a checkpoint that covers this event."""
     project = models.TextField(null=True)  # noqa: DJ001 -- the scope's, for reading; not every pack has one
     scope = models.JSONField()
     state = models.CharField(max_length=10, choices=PackState, default=PackState.WAITING)
     steps = models.JSONField(default=list)
-    """``[{"title": …, "done": …, "total": …}]``, as far as it has come."""
+    """Build progress, as ``[{"title": …, "done": …, "total": …}]``."""
     reason = models.TextField(blank=True)
     lease_holder = models.CharField(max_length=120, blank=True)
     lease_until = models.DateTimeField(null=True)
@@ -56,7 +52,7 @@ class Pack(models.Model):
     sha256 = models.CharField(max_length=64, blank=True)
     manifest_sha256 = models.CharField(max_length=64, blank=True)
     removed_at = models.DateTimeField(null=True)
-    """Since when the file is gone by design: an erasure, or the end of its time."""
+    """When the file was deleted because of an erasure or the retention period."""
     size = models.BigIntegerField(null=True)
     entries = models.BigIntegerField(null=True)
     checkpoint_size = models.BigIntegerField(null=True)
@@ -87,35 +83,30 @@ class Pack(models.Model):
 
     @property
     def wanted(self) -> Scope:
-        """What it is to hold."""
         return Scope.of(self.scope)
 
     @property
     def is_finished(self) -> bool:
-        """Whether nothing more happens to it."""
         return self.state in {PackState.READY, PackState.FAILED}
 
     @property
     def file_name(self) -> str:
-        """The name under which it is downloaded."""
+        """The download file name."""
         return f"gatehouse-pack-{self.pk}.zip"
 
     @property
     def stored_name(self) -> str:
-        """The name under which it is kept."""
+        """The path in the pack storage."""
         return f"{self.sha256[:2]}/{self.sha256}.zip"
 
     @property
     def audit_stream(self) -> str:
-        """The stream of its events."""
         return f"evidence-pack/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         return {"type": "evidence-pack", "id": self.pk, "label": str(self)}
 
     @property
     def audit_project(self) -> str | None:
-        """The project that it is about, if it is about one."""
         return self.project

@@ -1,4 +1,4 @@
-"""The pack's page: reads offline, and verifies in the browser. One file, no network, its own policy."""
+"""Render the pack's index.html: a self-contained page that verifies the pack offline."""
 
 import base64
 import hashlib
@@ -20,43 +20,43 @@ _MOST_SAMPLES: Final = 50
 
 
 def page_of(
-    about: dict[str, Any],
+    metadata: dict[str, Any],
     scope: Scope,
     log: SealedLog,
     statement: Statement,
     samples: Sequence[Sample],
 ) -> bytes:
-    """Return the page with the samples' entries, proofs and names in it."""
+    """Render the page with the samples' entries, proofs and names embedded."""
     script = (_HERE / "page.js").read_text(encoding="utf-8")
     style = (_HERE / "page.css").read_text(encoding="utf-8")
     data = {
-        "about": about,
+        "about": metadata,
         "sentence": f"{scope.sentence[0].upper()}{scope.sentence[1:]}.",
         "checkpoint": bytes(log.note).decode(),
         "keys": [str(key) for key in log.keys],
-        "stamps": [sentence_of(each) for each in about["time_stamps"]],
+        "stamps": [sentence_of(item) for item in metadata["time_stamps"]],
         "control": statement.control,
-        "files": [each.document for each in statement.in_reading_order],
-        "compared": [each.document for each in statement.compared],
+        "files": [item.document for item in statement.in_reading_order],
+        "compared": [item.document for item in statement.compared],
         "samples": [_sample(sample, log) for sample in samples[:_MOST_SAMPLES]],
         "all_samples": len(samples),
     }
-    # Inside a script element "<" could end it, whatever the JSON means.
+    # Escape "<" so that the data cannot close the script element.
     embedded = orjson.dumps(data).decode().replace("<", "\\u003c")
     page = (_HERE / "page.html").read_text(encoding="utf-8")
-    for place, text in (
+    for placeholder, text in (
         ("@@POLICY@@", _policy(script, style)),
         ("@@STYLE@@", style),
-        ("@@TITLE@@", f"Evidence pack {about['pack']}"),
+        ("@@TITLE@@", f"Evidence pack {metadata['pack']}"),
         ("@@SCRIPT@@", script),
         ("@@DATA@@", embedded),
     ):
-        page = page.replace(place, text)
+        page = page.replace(placeholder, text)
     return page.encode()
 
 
 def _policy(script: str, style: str) -> str:
-    """Return a policy under which nothing runs but this script, and nothing is fetched."""
+    """Return a Content Security Policy that allows only this script and style, and no requests."""
     return (
         f"default-src 'none'; script-src '{_hash(script)}'; style-src '{_hash(style)}'; "
         "base-uri 'none'; form-action 'none'"
@@ -83,7 +83,7 @@ def _sample(sample: Sample, log: SealedLog) -> dict[str, Any]:
         )
     return {
         "label": change.label,
-        "title": f"{change.label}: {change.release} on {change.environment} of {change.project}",
+        "title": f"{change.label}: {change.release} to {change.environment} in {change.project}",
         "state": change.state,
         "approvedFirst": change.approved_first,
         "nobodyOwn": change.nobody_own,

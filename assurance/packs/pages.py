@@ -1,4 +1,4 @@
-"""Evidence packs for people: ask for one, watch it being built, take it away."""
+"""Pages to create, monitor and download evidence packs."""
 
 from http import HTTPStatus
 from typing import Any, Final
@@ -21,10 +21,10 @@ from catalog.log_readers import Reach, reach_of
 
 SHOWN: Final = 50
 NOTHING_MORE: Final = 286
-"""htmx stops asking at this status."""
+"""This status code tells htmx to stop polling."""
 
 ASKED_BY_ADDRESS: Final = ("project", "environment", "since", "until", "control")
-"""What a link to the form may fill in."""
+"""The form fields that a link can prefill."""
 
 LOOKS: Final = {
     PackState.WAITING: ("neutral", "clock"),
@@ -38,7 +38,7 @@ LOOKS: Final = {
 @require_http_methods(["GET", "HEAD", "POST"])
 @login_required
 def packs(request: HttpRequest) -> HttpResponse:
-    """``/audit/packs/``: the newest packs, and a form that asks for another one."""
+    """``/audit/packs/``: the latest packs and the form for a new one."""
     reach = reach_of(request.user)
     if not reach.whole and not reach.projects:
         raise Http404
@@ -58,7 +58,7 @@ def packs(request: HttpRequest) -> HttpResponse:
     except PackRefused as error:
         form.add_error(error.field if error.field in form.fields else None, error.sentence)
         return _listed(request, reach, form, HTTPStatus.UNPROCESSABLE_ENTITY)
-    messages.success(request, f"The {pack} was asked for. Its state stands below.")
+    messages.success(request, f"Requested {pack}. The build progress is shown below.")
     return redirect("audit:pack", pk=pack.pk)
 
 
@@ -66,7 +66,7 @@ def packs(request: HttpRequest) -> HttpResponse:
 @require_safe
 @login_required
 def pack(request: HttpRequest, pk: int) -> HttpResponse:
-    """``/audit/packs/<pk>/``: how far it is, and the file when it is ready."""
+    """``/audit/packs/<pk>/``: the build progress and the download link."""
     return render(request, "audit/packs/pack.html", _shown(_visible(request, pk)))
 
 
@@ -74,69 +74,72 @@ def pack(request: HttpRequest, pk: int) -> HttpResponse:
 @require_safe
 @login_required
 def live(request: HttpRequest, pk: int) -> HttpResponse:
-    """``/audit/packs/<pk>/live/``: the part of the page that changes."""
-    found = _visible(request, pk)
-    status = NOTHING_MORE if found.is_finished else HTTPStatus.OK
-    return render(request, "audit/packs/live.html", _shown(found), status=status)
+    """``/audit/packs/<pk>/live/``: the polled status fragment."""
+    evidence_pack = _visible(request, pk)
+    status = NOTHING_MORE if evidence_pack.is_finished else HTTPStatus.OK
+    return render(request, "audit/packs/live.html", _shown(evidence_pack), status=status)
 
 
 @never_cache
 @require_safe
 @login_required
 def file(request: HttpRequest, pk: int) -> HttpResponseBase:
-    """``/audit/packs/<pk>/file/``: the ZIP. Taking it away is an event."""
-    found = _visible(request, pk)
+    """``/audit/packs/<pk>/file/``: download the ZIP file. The download is audited."""
+    evidence_pack = _visible(request, pk)
     try:
-        opened = download(found, by=request.user)
+        stream = download(evidence_pack, by=request.user)
     except PackNotReady as error:
         messages.error(request, error.sentence)
         return redirect("audit:pack", pk=pk)
     return FileResponse(
-        opened, as_attachment=True, filename=found.file_name, content_type="application/zip"
+        stream, as_attachment=True, filename=evidence_pack.file_name, content_type="application/zip"
     )
 
 
 def _visible(request: HttpRequest, pk: int) -> Pack:
-    """Return the pack, if the account may read everything that is in it."""
+    """Return the pack if the user can read all of its content."""
     reach = reach_of(request.user)
-    found = Pack.objects.within(reach).select_related("requested_by").filter(pk=pk).first()
-    if found is None:
+    evidence_pack = Pack.objects.within(reach).select_related("requested_by").filter(pk=pk).first()
+    if evidence_pack is None:
         raise Http404
     try:
-        ensure_may_have(found.wanted, reach)
+        ensure_may_have(evidence_pack.wanted, reach)
     except PackNotAllowed as error:
         raise PermissionDenied(error.sentence) from error
-    return found
+    return evidence_pack
 
 
 def _listed(
     request: HttpRequest, reach: Reach, form: NewPackForm, status: HTTPStatus
 ) -> HttpResponse:
     visible = Pack.objects.within(reach).select_related("requested_by")[:SHOWN]
-    rows = [{"pack": each, "look": LOOKS[PackState(each.state)]} for each in visible]
+    rows = [
+        {"pack": evidence_pack, "look": LOOKS[PackState(evidence_pack.state)]}
+        for evidence_pack in visible
+    ]
     return render(request, "audit/packs/packs.html", {"rows": rows, "form": form}, status=status)
 
 
-def _shown(found: Pack) -> dict[str, Any]:
-    tone, icon = LOOKS[PackState(found.state)]
+def _shown(evidence_pack: Pack) -> dict[str, Any]:
+    tone, icon = LOOKS[PackState(evidence_pack.state)]
     return {
-        "pack": found,
-        "sentence": found.wanted.sentence,
+        "pack": evidence_pack,
+        "sentence": evidence_pack.wanted.sentence,
         "tone": tone,
         "icon": icon,
-        "steps": _steps(found),
+        "steps": _steps(evidence_pack),
     }
 
 
-def _steps(found: Pack) -> list[dict[str, Any]]:
-    """Return the steps as the component for live steps shows them."""
+def _steps(evidence_pack: Pack) -> list[dict[str, Any]]:
+    """Return the build steps in the format of the steps component."""
     rows = []
-    for number, step in enumerate(found.steps):
-        is_last = number == len(found.steps) - 1
+    for number, step in enumerate(evidence_pack.steps):
+        is_last = number == len(evidence_pack.steps) - 1
         state = "done"
-        if is_last and found.state == PackState.BUILDING:
+        if is_last and evidence_pack.state == PackState.BUILDING:
             state = "running"
-        elif is_last and found.state == PackState.FAILED:
+        elif is_last and evidence_pack.state == PackState.FAILED:
             state = "failed"
         detail = f"{step['done']:,} of {step['total']:,}" if step["total"] > 1 else ""
         rows.append({"name": step["title"], "state": state, "detail": detail, "seconds": None})

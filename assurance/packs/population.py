@@ -1,7 +1,7 @@
-"""The lists that auditors draw from.
+"""Populations: the lists that auditors sample from.
 
-A list and its statement of completeness come from one SQL text that is printed in the pack: whoever doubts
-a list can read how it was drawn, and draw it again.
+Each list comes from one SQL query that is included in the pack, so that an auditor can inspect and
+rerun it.
 """
 
 from collections.abc import Mapping, Sequence
@@ -9,20 +9,21 @@ from dataclasses import dataclass, field
 from typing import Final
 
 PARAMETERS: Final = ("project", "projects", "environment", "numbers", "since", "until", "size")
-"""What the SQL may name: slug, the same as text[], name, bigint[], two times (each may be NULL), and the
-checkpoint's size."""
+"""The SQL parameters: project slug, the same as text[], environment name, change numbers as bigint[], the period, and the checkpoint size.
+
+All but the size can be NULL.
+"""
 
 
 @dataclass(frozen=True)
 class Population:
-    """One list.
+    """One CSV list in a pack.
 
     Attributes:
-        name: its file is ``population/<name>.csv``.
-        title: for people.
-        source: tables that it is drawn from.
-        sql: a SELECT in the order of the list; its columns are the file's.
-        columns: what those mean whose meaning is not that of the pack's other lists.
+        name: The file is ``population/<name>.csv``.
+        source: The tables that the query reads.
+        sql: An ordered SELECT whose columns become the file's columns.
+        columns: Column descriptions that override the shared ones.
     """
 
     name: str
@@ -34,12 +35,12 @@ class Population:
 
 @dataclass(frozen=True)
 class Reconciliation:
-    """Two counts that must be the same: what the tables hold and what the log says.
+    """Two counts that must match, one from the audit log and one from the tables.
 
     Attributes:
-        check: a sentence's worth of what is compared.
-        expected: a SELECT of one number, from the log.
-        actual: a SELECT of one number, from the tables.
+        check: A description of the comparison.
+        expected: A SELECT that counts in the audit log.
+        actual: A SELECT that counts in the tables.
     """
 
     check: str
@@ -49,14 +50,12 @@ class Reconciliation:
 
 @dataclass(frozen=True)
 class PopulationSource:
-    """What an app adds to packs.
+    """The lists and reconciliations that one app contributes to packs.
 
     Attributes:
-        populations: its lists.
-        reconciliations: its comparisons.
-        streams: a SELECT of (change request number, stream, whether a sample shows it): the streams
-            that belong to the changes in scope and go into the pack whole. Empty for none.
-        columns: what the columns of its lists mean, by name, in a sentence without its full stop.
+        streams: A SELECT of (change request number, stream, include in sample) for the
+            streams that are included in full. Empty for none.
+        columns: Column descriptions by name, without a trailing period.
     """
 
     populations: Sequence[Population] = ()

@@ -1,4 +1,4 @@
-"""How far a pack has come, written where people look; and the proof that its worker still lives."""
+"""Save a pack's build progress and renew the worker's lease."""
 
 import time
 from datetime import timedelta
@@ -9,11 +9,11 @@ from common.leases import Lease
 
 LEASE: Final = timedelta(seconds=60)
 _EVERY: Final = 0.5
-"""Seconds between two writes; a lease is renewed with each."""
+"""The minimum number of seconds between writes. Each write renews the lease."""
 
 
 class Progress:
-    """The steps of one build. Nothing here is in the transaction that the pack is read in."""
+    """Tracks the steps of one build. It writes outside the pack's snapshot transaction."""
 
     def __init__(self, pack: Pack) -> None:
         self._lease = Lease(pack, LEASE)
@@ -21,19 +21,19 @@ class Progress:
         self._written = 0.0
 
     def step(self, title: str, total: int) -> None:
-        """Begin the next step; the ones before it are done."""
+        """Finish the current step and start the next one."""
         self._finish()
         self._steps.append({"title": title, "done": 0, "total": total})
         self._write()
 
     def at(self, done: int) -> None:
-        """Say how far the present step is."""
+        """Update the number of completed items in the current step."""
         self._steps[-1]["done"] = done
         if time.monotonic() - self._written > _EVERY:
             self._write()
 
     def end(self) -> None:
-        """Say that the last step is done."""
+        """Finish the last step."""
         self._finish()
         self._write()
 

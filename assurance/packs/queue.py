@@ -1,4 +1,4 @@
-"""The nudge of packs."""
+"""Enqueue pack builds."""
 
 from typing import Final
 
@@ -8,5 +8,5 @@ BUILD: Final = "audit.build_pack"
 
 
 def nudge(pack_id: int) -> None:
-    """Let a worker build the pack, after the commit of the present transaction."""
+    """Enqueue the build after the current transaction commits."""
     nudges.nudge(BUILD, pack_id)

@@ -1,4 +1,4 @@
-"""A change as its entries tell it: what the report, the samples and the attestations say of it."""
+"""A change reconstructed from its log entries, for the report, samples and attestations."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
@@ -12,7 +12,7 @@ from audit.sentences import ERASED
 
 @dataclass(frozen=True)
 class Signature:
-    """Somebody's yes or no, as it is shown to people (21 CFR 11.50: name, time, meaning)."""
+    """An approval or rejection, with the name, time and meaning that 21 CFR 11.50 requires."""
 
     event: str
     actor: str
@@ -26,13 +26,14 @@ class Signature:
 
 @dataclass
 class RecordedChange:
-    """What the entries of a change request and its release say.
+    """A change request as recorded in its own and its release's log entries.
 
     Attributes:
-        approved_first: whether every deployment began while all rules were met; None without one.
-        nobody_own: whether nobody who counted had asked for it or sealed it; None when nobody counted.
-        standing: who signed which approval, without those that were voided.
-        granted: whether all rules are met at this point of the story.
+        approved_first: Whether all rules were met at every deployment. None if never deployed.
+        nobody_own: Whether no counted approver was the requester or release creator. None if
+            no approval counted.
+        standing: The approver of each valid approval, by approval ID.
+        granted: Whether all rules are met after the entries applied so far.
     """
 
     label: str
@@ -56,17 +57,17 @@ class RecordedChange:
     standing: dict[Any, str] = field(default_factory=dict)
     granted: bool = False
 
-    def take(self, sealed: Sealed, said: dict[str, str]) -> None:
-        """Take the next of the change's own entries; ``said`` is what is disclosed of it."""
+    def take(self, sealed: Sealed, disclosed: dict[str, str]) -> None:
+        """Apply the change's next entry. ``disclosed`` contains its private values."""
         data = part_of(sealed.body, "data")
         self.events += 1
         self.last_at = sealed.entry["at"]
         self.state = str(data.get("after") or self.state)
         match sealed.body["type"]:
             case "releases.submitted":
-                self._submitted(sealed, data, said)
+                self._submitted(sealed, data, disclosed)
             case "releases.approved" | "releases.rejected":
-                self._signed(sealed, data, said)
+                self._signed(sealed, data, disclosed)
             case approved_first.BEGAN:
                 self.approved_first = self.granted and self.approved_first is not False
             case "releases.deployed":
@@ -81,38 +82,42 @@ class RecordedChange:
                 for approval in _numbers(data.get("approvals")):
                     self.standing.pop(approval, None)
             case approved_first.MET:
-                named = [each for each in _list(data.get("counted")) if isinstance(each, Mapping)]
-                approvals = _numbers([each.get("approval") for each in named])
+                counted_entries = [
+                    item for item in _list(data.get("counted")) if isinstance(item, Mapping)
+                ]
+                approvals = _numbers([item.get("approval") for item in counted_entries])
                 counted = {self.standing.get(approval) for approval in approvals}
                 if counted:
-                    own = own_change.is_own(counted, requester=self.requester, sealer=self.sealer)
-                    self.nobody_own = not own and self.nobody_own is not False
+                    is_self_approved = own_change.is_own(
+                        counted, requester=self.requester, sealer=self.sealer
+                    )
+                    self.nobody_own = not is_self_approved and self.nobody_own is not False
 
-    def _submitted(self, sealed: Sealed, data: dict[str, Any], said: dict[str, str]) -> None:
+    def _submitted(self, sealed: Sealed, data: dict[str, Any], disclosed: dict[str, str]) -> None:
         if self.at:
-            return  # a second one was written past the portal; the first is what was asked for
+            return  # a duplicate submission was written outside Gatehouse, so keep the first
         self.project = str(sealed.body.get("project") or "")
         self.environment = str(data.get("environment", ""))
         self.release = str(data.get("release", ""))
         self.content_digest = str(data.get("content_digest", ""))
         self.kind = str(data.get("kind", ""))
         self.requester = sealed.body["actor"]["id"]
-        self.requester_name = said.get("actor", "")
-        self.reason = said.get("reason", "")
+        self.requester_name = disclosed.get("actor", "")
+        self.reason = disclosed.get("reason", "")
         self.at = sealed.entry["at"]
 
-    def _signed(self, sealed: Sealed, data: dict[str, Any], said: dict[str, str]) -> None:
+    def _signed(self, sealed: Sealed, data: dict[str, Any], disclosed: dict[str, str]) -> None:
         actor, decision = sealed.body["actor"]["id"], sealed.body["type"].rpartition(".")[2]
         self.signatures.append(
             Signature(
                 event=sealed.uid,
                 actor=actor,
-                name=said.get("actor", ERASED),
+                name=disclosed.get("actor", ERASED),
                 decision=decision,
                 roles=", ".join(map(str, _list(data.get("roles")))),
                 at=sealed.entry["at"],
                 statement_digest=str(data.get("statement_digest", "")),
-                comment=said.get("comment", ""),
+                comment=disclosed.get("comment", ""),
             )
         )
         if decision == "approved":
@@ -121,29 +126,29 @@ class RecordedChange:
 
 
 def _list(value: Any) -> list[Any]:
-    """Return a list as it is; whatever else was recorded past the portal is none."""
+    """Return the value if it is a list. Treat malformed data as an empty list."""
     return value if isinstance(value, list) else []
 
 
 def _numbers(value: Any) -> list[int]:
-    return [each for each in _list(value) if isinstance(each, int)]
+    return [item for item in _list(value) if isinstance(item, int)]
 
 
 def change_of(
     label: str, entries: Iterable[Sealed], names: Mapping[str, dict[str, str]]
 ) -> RecordedChange:
-    """Return the story of a change.
+    """Reconstruct a change from its log entries.
 
     Args:
-        label: such as ``CR-12``.
-        entries: of the sample, in the order of the log.
-        names: by event, what its disclosures say.
+        label: The change's label, such as ``CR-12``.
+        entries: The sample's entries, in log order.
+        names: The disclosed private values by event.
     """
     change = RecordedChange(label)
-    own = f"change-request/{label.removeprefix('CR-')}"
+    own_stream = f"change-request/{label.removeprefix('CR-')}"
     for sealed in entries:
         if sealed.body["type"] == "releases.sealed":
             change.sealer = sealed.body["actor"]["id"]
-        if sealed.entry["s"] == own:
+        if sealed.entry["s"] == own_stream:
             change.take(sealed, names.get(sealed.uid, {}))
     return change

@@ -1,4 +1,4 @@
-"""The report for people: a tagged PDF/A-2a and PDF/UA-1, the same bytes for the same pack."""
+"""The pack's PDF report: tagged PDF/A-2a and PDF/UA-1, reproducible byte for byte."""
 
 import tempfile
 import unicodedata
@@ -17,45 +17,48 @@ from assurance.packs.statement import Statement
 
 _TEMPLATE: Final = Path(__file__).with_name("report.typ")
 _MOST_SAMPLES: Final = 50
-"""That are told in the report; the rest have their summary in their folder."""
+"""Samples in the report. The others have a summary in their own folder."""
 
 _LONGEST: Final = 600
 _SHOWN: Final = (
     (0x20, 0x7E), (0xA0, 0x24F), (0x370, 0x4FF), (0x1E00, 0x1EFF), (0x2010, 0x203F), (0x20A0, 0x20BF),
     (0x2190, 0x22FF),
 )  # fmt: skip
-"""What the font has. PDF/A refuses a character without a glyph, so others are spelled out."""
+"""Code points that the font covers. PDF/A rejects missing glyphs, so others are escaped."""
 
 LIMITS: Final = (
-    "That something happened outside the portal.",
+    "The pack does not cover activity outside Gatehouse.",
     (
-        "That the portal told its log the truth at the moment itself. The log shows that nothing was "
-        "changed, removed or put in afterwards."
+        "The log proves that no entry was changed, removed or inserted later, but not that "
+        "each entry was accurate when it was recorded."
     ),
-    "That the authors of commits did not sign: their names are personal data and not in the log.",
+    (
+        "The pack does not prove that commit authors did not approve, because their names are "
+        "personal data and are not in the log."
+    ),
 )
 PART_ONLY: Final = (
-    "That nothing in scope was left out of the lists, beyond the numbers of the streams and the counts "
-    "above. A pack in full mode lets anybody draw the lists anew."
+    "Completeness of the lists relies on stream sequence numbers and the counts above. A pack in "
+    "full mode lets anyone recompute the lists."
 )
-UNSTAMPED: Final = "That the log is as old as it says: no time stamp from outside is in this pack."
+UNSTAMPED: Final = "The pack has no trusted timestamp, so it does not prove the age of the log."
 _STEPS: Final = (
     (
-        "Everything, with the program of one file from where you trust:",
+        "Verify everything with the verifier script, obtained from a trusted source:",
         "python3 gatehouse_verify.py PACK.zip --log-key KEY --signers FILE",
     ),
-    ("Every file:", "sha256sum --check MANIFEST.sha256"),
+    ("Verify the file hashes:", "sha256sum --check MANIFEST.sha256"),
     (
-        "The log's signature:",
+        "Verify the checkpoint signature:",
         (
             "openssl pkeyutl -verify -pubin -inkey log.pem -rawin \\\n"
             "  -in log/checkpoint.body -sigfile log/checkpoint.sig"
         ),
     ),
-    ("README.txt has the rest: OpenSSH for the manifest, single entries, the log's key.", ""),
+    ("See README.txt to verify the manifest signature, individual entries and the log key.", ""),
 )
 _STAMP_STEP: Final = (
-    "A time stamp, with the authority's certificates from where you trust:",
+    "Verify the timestamp, using the authority's certificates from a trusted source:",
     (
         f"openssl ts -verify -CAfile {ROOTS} \\\n"
         f"  -data {PLACE}/%s/checkpoint.body \\\n"
@@ -65,7 +68,7 @@ _STAMP_STEP: Final = (
 
 
 def displayable(text: str) -> str:
-    """Return the text with every character spelled out that the report's font does not have."""
+    """Replace characters that the report's font lacks with their code points."""
     return "".join(map(_shown, text))
 
 
@@ -73,27 +76,28 @@ def _shown(character: str) -> str:
     code = ord(character)
     if unicodedata.category(character) in {"Cc", "Zl", "Zp", "Zs"}:
         return " "
-    known = any(first <= code <= last for first, last in _SHOWN)
-    return character if known and unicodedata.category(character)[0] != "C" else f"[U+{code:04X}]"
+    has_glyph = any(first <= code <= last for first, last in _SHOWN)
+    return (
+        character if has_glyph and unicodedata.category(character)[0] != "C" else f"[U+{code:04X}]"
+    )
 
 
 def report_of(
-    about: dict[str, Any], scope: Scope, statement: Statement, samples: Sequence[Sample]
+    metadata: dict[str, Any], scope: Scope, statement: Statement, samples: Sequence[Sample]
 ) -> bytes:
-    """Return the PDF."""
-    document = _displayable(_document(about, scope, statement, samples))
+    document = _displayable(_document(metadata, scope, statement, samples))
     with tempfile.TemporaryDirectory(prefix="gatehouse-report-") as folder:
-        where = Path(folder)
-        (where / "report.json").write_bytes(orjson.dumps(document))
-        (where / "report.typ").write_bytes(_TEMPLATE.read_bytes())
-        made: bytes = typst.compile(
-            str(where / "report.typ"),
+        directory = Path(folder)
+        (directory / "report.json").write_bytes(orjson.dumps(document))
+        (directory / "report.typ").write_bytes(_TEMPLATE.read_bytes())
+        pdf: bytes = typst.compile(
+            str(directory / "report.typ"),
             root=folder,
             format="pdf",
             pdf_standards=["a-2a", "ua-1"],
             ignore_system_fonts=True,
         )
-    return made
+    return pdf
 
 
 def _displayable(value: Any) -> Any:
@@ -107,31 +111,31 @@ def _displayable(value: Any) -> Any:
 
 
 def _document(
-    about: dict[str, Any], scope: Scope, statement: Statement, samples: Sequence[Sample]
+    metadata: dict[str, Any], scope: Scope, statement: Statement, samples: Sequence[Sample]
 ) -> dict[str, Any]:
-    at = datetime.fromisoformat(about["requested_at"])
-    log, stamps = about["log"], about["time_stamps"]
+    at = datetime.fromisoformat(metadata["requested_at"])
+    log, stamps = metadata["log"], metadata["time_stamps"]
     return {
-        "title": f"Evidence pack {about['pack']}",
+        "title": f"Evidence pack {metadata['pack']}",
         "date": [at.year, at.month, at.day],
         "origin": log["origin"],
         "size": str(log["size"]),
         "root": log["root"],
         "sentence": f"{scope.sentence[0].upper()}{scope.sentence[1:]}.",
         "facts": [
-            ["Asked for", f"{at:%Y-%m-%d %H:%M} UTC by {about['requested_by']}"],
-            ["Purpose", scope.purpose or "not said"],
+            ["Requested", f"{at:%Y-%m-%d %H:%M} UTC by {metadata['requested_by']}"],
+            ["Purpose", scope.purpose or "Not specified"],
             ["Log", log["origin"]],
-            ["Entries", f"{log['size']} under the root {log['root']}"],
-            *(["Time stamp", sentence_of(each)] for each in stamps),
+            ["Entries", f"{log['size']}, root hash {log['root']}"],
+            *(["Timestamp", sentence_of(stamp)] for stamp in stamps),
         ],
         "exceptions": len(statement.exceptions),
         "compared": [
-            [each.check, str(each.expected), str(each.actual), each.result]
-            for each in statement.compared
+            [item.check, str(item.expected), str(item.actual), item.result]
+            for item in statement.compared
         ],
         "control": _control(statement.control),
-        "files": [[each.path, each.title, str(each.rows)] for each in statement.in_reading_order],
+        "files": [[item.path, item.title, str(item.rows)] for item in statement.in_reading_order],
         "samples_sentence": _how_drawn(scope, len(samples)),
         "samples": [_sample(sample) for sample in samples[:_MOST_SAMPLES]],
         "steps": [*_STEPS[:-1], *_stamp_steps(stamps), _STEPS[-1]],
@@ -145,7 +149,7 @@ def _document(
 
 def _stamp_steps(stamps: Sequence[Mapping[str, Any]]) -> list[tuple[str, str]]:
     title, command = _STAMP_STEP
-    return [(title, command.replace("%s", str(each["size"]))) for each in stamps]
+    return [(title, command.replace("%s", str(stamp["size"]))) for stamp in stamps]
 
 
 def _control(control: Mapping[str, Any] | None) -> dict[str, Any] | None:
@@ -156,53 +160,53 @@ def _control(control: Mapping[str, Any] | None) -> dict[str, Any] | None:
         "asks": control["asks"],
         "left_to": control["left_to"],
         "checks": [
-            [each["title"], each["counted"], str(each["listed_count"]), "for review"]
-            if "listed_count" in each
-            else [each["title"], each["counted"], str(each["cases"]), str(each["exceptions"])]
-            for each in control["checks"]
+            [item["title"], item["counted"], str(item["listed_count"]), "for review"]
+            if "listed_count" in item
+            else [item["title"], item["counted"], str(item["cases"]), str(item["exceptions"])]
+            for item in control["checks"]
         ],
     }
 
 
 def _how_drawn(scope: Scope, number: int) -> str:
-    more = f" The first {_MOST_SAMPLES} are told here." if number > _MOST_SAMPLES else ""
+    more = f" The first {_MOST_SAMPLES} are shown here." if number > _MOST_SAMPLES else ""
     if scope.sampled is not None:
-        return f"{number} changes were named by who asked for the pack.{more}"
+        return f"The requester of the pack selected {number} changes.{more}"
     return (
-        f"{number} changes were drawn by the root of the tree, which nobody knew before everything under it "
-        f"had happened: those with the lowest SHA-256 of root and label.{more}"
+        f"{number} changes were sampled: those with the lowest SHA-256 of the root hash and the "
+        f"change's label. The root hash could not be known until all events were recorded.{more}"
     )
 
 
 def _sample(sample: Sample) -> dict[str, Any]:
     change = sample.change
     return {
-        "title": f"{change.label}: {change.release} on {change.environment} of {change.project}",
+        "title": f"{change.label}: {change.release} to {change.environment} in {change.project}",
         "facts": [
-            ["Kind, state", f"{change.kind}, {change.state}"],
-            ["Asked for by", f"{change.requester_name or '(erased)'}, {_time(change.at)} UTC"],
+            ["Type and state", f"{change.kind}, {change.state}"],
+            ["Requested by", f"{change.requester_name or '(erased)'}, {_time(change.at)} UTC"],
             ["Reason", change.reason[:_LONGEST] or "(erased)"],
-            ["Content", change.content_digest],
+            ["Content digest", change.content_digest],
             ["Deployed", f"{_time(change.deployed_at)} UTC" if change.deployed_at else "no"],
-            ["Approved first", _said(change.approved_first)],
-            ["Signed by others", _said(change.nobody_own)],
+            ["Approved in advance", _said(change.approved_first)],
+            ["Independent approval", _said(change.nobody_own)],
         ],
         "signatures": [
             [
-                f"{each.name} ({each.actor})",
-                _time(each.at),
-                "approval" if each.decision == "approved" else "rejection",
-                f"{each.roles}. {each.comment[:_LONGEST]}",
+                f"{signature.name} ({signature.actor})",
+                _time(signature.at),
+                "approval" if signature.decision == "approved" else "rejection",
+                f"{signature.roles}. {signature.comment[:_LONGEST]}",
             ]
-            for each in change.signatures
+            for signature in change.signatures
         ],
     }
 
 
 def _time(at: str) -> str:
-    """Return ``2026-11-20 12:00:00`` of ``2026-11-20T12:00:00.123456Z``; entries and lists have the rest."""
+    """Shorten ``2026-11-20T12:00:00.123456Z`` to ``2026-11-20 12:00:00``."""
     return at[:19].replace("T", " ")
 
 
 def _said(holds: bool | None) -> str:  # noqa: FBT001 -- a fact, not a switch
-    return {True: "yes", False: "NO", None: "nothing to say"}[holds]
+    return {True: "yes", False: "NO", None: "not applicable"}[holds]

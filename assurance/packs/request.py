@@ -1,4 +1,4 @@
-"""Ask for a pack."""
+"""Request an evidence pack."""
 
 from typing import Any
 
@@ -15,32 +15,29 @@ from catalog.models import Environment, Project
 from releases.models import ChangeRequest
 
 MOST_WAITING = 5
-"""Packs that one account may wait for at once."""
+"""The maximum number of unfinished packs per user."""
 
 
 @transaction.atomic(durable=True)
 def request_pack(scope: Scope, *, by: Any) -> Pack:
-    """Ask for a pack; a worker builds it.
-
-    Args:
-        by: an account; it must be able to read all that the pack would hold.
+    """Create a pack and enqueue its build.
 
     Raises:
-        PackRefused: the scope makes no sense, or the account waits for enough packs already.
-        PackNotAllowed: it may not read what the pack would hold.
+        PackRefused: The scope is invalid, or the user has too many unfinished packs.
+        PackNotAllowed: The user cannot read everything that the pack would contain.
     """
-    wanted = scope.checked()
-    ensure_may_have(wanted, reach_of(by))
-    _refuse_unknown(wanted)
+    validated = scope.checked()
+    ensure_may_have(validated, reach_of(by))
+    _refuse_unknown(validated)
     _refuse_many(by)
-    pack = Pack.objects.create(requested_by=by, project=wanted.project, scope=wanted.document)
+    pack = Pack.objects.create(requested_by=by, project=validated.project, scope=validated.document)
     receipt = record(
         PackEvent.REQUESTED,
         subject=pack,
         by=_actor(by),
-        private={"purpose": wanted.purpose} if wanted.purpose else {},
-        scope=wanted.sentence,
-        asked={name: value for name, value in wanted.document.items() if name != "purpose"},
+        private={"purpose": validated.purpose} if validated.purpose else {},
+        scope=validated.sentence,
+        asked={name: value for name, value in validated.document.items() if name != "purpose"},
     )
     pack.request_event = receipt.event_id
     pack.save(update_fields=["request_event"])
@@ -49,64 +46,64 @@ def request_pack(scope: Scope, *, by: Any) -> Pack:
 
 
 def ensure_may_have(scope: Scope, reach: Reach) -> None:
-    """Refuse a scope that is wider than what the account may read.
+    """Check that the user can read everything in the scope.
 
     Raises:
-        PackNotAllowed: says what would allow it.
+        PackNotAllowed: The scope exceeds the user's access.
     """
     if reach.whole:
         return
     if not reach.projects:
         raise PackNotAllowed(
-            "You may read no part of the audit log. A role that reads it in a project would "
-            "allow it; the project's administrators give roles."
+            "You do not have permission to read the audit log. Ask a project administrator for a "
+            "role that includes it."
         )
     if scope.mode == Mode.FULL:
         raise PackNotAllowed(
-            "A pack in full mode holds every entry of the log. That is for those who may read "
-            "the audit log of every project; an administrator of the portal can allow it."
+            "A pack in full mode requires permission to read the whole audit log. Ask a "
+            "Gatehouse administrator for access."
         )
     if scope.project is None:
         raise PackNotAllowed(
-            "A pack over all projects is for those who may read the audit log of every project. Choose "
-            "one of those whose log you may read."
+            "A pack for all projects requires permission to read the whole audit log. Select a "
+            "project that you can audit."
         )
     if scope.project not in reach.projects:
         raise PackNotAllowed(
-            f"You may not read the audit log of the project {scope.project:.80}. A role that reads it "
-            "there would allow it."
+            f"You do not have permission to read the audit log of project {scope.project:.80}. "
+            "Ask a project administrator for a role that includes it."
         )
 
 
 def _refuse_unknown(scope: Scope) -> None:
     if scope.project and not Project.objects.filter(slug=scope.project).exists():
-        raise PackRefused("There is no such project.", field="project")
-    places = Environment.objects.filter(project__slug=scope.project)
-    if scope.environment and not places.called([scope.environment]).exists():
-        raise PackRefused("The project has no such environment.", field="environment")
+        raise PackRefused("The project does not exist.", field="project")
+    environments = Environment.objects.filter(project__slug=scope.project)
+    if scope.environment and not environments.called([scope.environment]).exists():
+        raise PackRefused("The environment does not exist in this project.", field="environment")
     if missing := sorted(set(scope.change_requests or ()) - _there(scope)):
-        where = f" in {scope.environment}" if scope.environment else ""
-        whose = f"The project {scope.project}" if scope.project else "The portal"
+        suffix = f" in {scope.environment}" if scope.environment else ""
+        owner = f"The project {scope.project}" if scope.project else "Gatehouse"
         raise PackRefused(
-            f"{whose} has no change request CR-{missing[0]}{where}.", field="change_requests"
+            f"{owner} has no change request CR-{missing[0]}{suffix}.", field="change_requests"
         )
 
 
 def _there(scope: Scope) -> set[int]:
-    """Return which of the change requests that it names are where it is about."""
-    found = ChangeRequest.objects.filter(number__in=scope.change_requests or ())
+    """Return the requested change numbers that exist in the scope's project and environment."""
+    changes = ChangeRequest.objects.filter(number__in=scope.change_requests or ())
     if scope.project:
-        found = found.filter(project__slug=scope.project)
+        changes = changes.filter(project__slug=scope.project)
     if scope.environment:
-        found = found.filter(environment__name__now_or_formerly=scope.environment)
-    return set(found.values_list("number", flat=True))
+        changes = changes.filter(environment__name__now_or_formerly=scope.environment)
+    return set(changes.values_list("number", flat=True))
 
 
 def _refuse_many(by: Any) -> None:
-    waiting = Pack.objects.filter(requested_by=by, state__in=["waiting", "building"]).count()
-    if waiting >= MOST_WAITING:
+    pending = Pack.objects.filter(requested_by=by, state__in=["waiting", "building"]).count()
+    if pending >= MOST_WAITING:
         raise PackRefused(
-            f"You wait for {waiting} packs already. Ask again when one of them is ready."
+            f"You already have {pending} packs in progress. Try again when one is ready."
         )
 
 

@@ -1,4 +1,4 @@
-"""Remove the files of packs whose time is over."""
+"""Delete pack files at the end of their retention period."""
 
 from datetime import datetime
 
@@ -13,19 +13,26 @@ from audit.privacy.pruning import Pruned
 from audit.privacy.retention import RetentionClass
 
 
-def prune_packs(_kept: RetentionClass, before: datetime, most: int) -> Pruned:
-    """Remove the files of packs. A pack of a project that is held stays, and one of all while anything is."""
+def prune_packs(_retention: RetentionClass, before: datetime, limit: int) -> Pruned:
+    """Remove expired pack files, except those under a legal hold.
+
+    A project hold keeps that project's packs and all-project packs. Any other hold keeps all.
+    """
     packs = Pack.objects.filter(state=PackState.READY, finished_at__lt=before, removed_at=None)
     if any(under_hold(kind) for kind in HoldKind):
         projects = set(under_hold(HoldKind.PROJECT))
-        others = any(under_hold(kind) for kind in (HoldKind.SUBJECT, HoldKind.CHANGE_REQUEST))
-        packs = (
-            packs.none() if others else packs.exclude(project__in=projects).exclude(project=None)
+        has_other_holds = any(
+            under_hold(kind) for kind in (HoldKind.SUBJECT, HoldKind.CHANGE_REQUEST)
         )
-    chosen = list(packs.order_by("pk")[:most])
+        packs = (
+            packs.none()
+            if has_other_holds
+            else packs.exclude(project__in=projects).exclude(project=None)
+        )
+    expired = list(packs.order_by("pk")[:limit])
     now = timezone.now()
-    for pack in chosen:
+    for pack in expired:
         pack.removed_at = now
-    Pack.objects.bulk_update(chosen, ["removed_at"])
+    Pack.objects.bulk_update(expired, ["removed_at"])
     transaction.on_commit(remove_files_of_removed_packs, robust=True)
-    return Pruned(len(chosen), {"packs": [pack.pk for pack in chosen]} if chosen else {})
+    return Pruned(len(expired), {"packs": [pack.pk for pack in expired]} if expired else {})

@@ -1,4 +1,4 @@
-"""The changes that are shown with everything: entries, proofs, names, attachments."""
+"""Sampled changes, included in full with their entries, proofs, names and attachments."""
 
 import hashlib
 import re
@@ -25,7 +25,7 @@ from releases.errors import EvidenceLost
 from releases.storage import open_bytes
 
 _WITHHELD: Final = frozenset({"address"})
-"""What stays here although it is not erased: nobody needs a network address to judge a change."""
+"""Private fields that packs omit. Auditing a change does not require IP addresses."""
 
 _OF_STREAMS: Final = """
 SELECT l.idx FROM audit_event e JOIN audit_leaf l ON l.event_id = e.id
@@ -42,64 +42,70 @@ _SHA256: Final = re.compile(r"[0-9a-f]{64}")
 
 @dataclass(frozen=True)
 class Sample:
-    """A change in the pack: its story, its entries, and what is disclosed of them, by event."""
+    """A sampled change with its entries and its disclosed private values by event."""
 
     change: RecordedChange
     entries: Sequence[Sealed]
     disclosed: Mapping[str, Mapping[str, Sequence[str]]]
     missing: Sequence[str]
-    """Attachments whose bytes are lost."""
+    """The digests of attachments whose files are missing."""
 
 
 def choose(numbers: Sequence[int], scope: Scope, root: bytes) -> list[int]:
-    """Return which changes are shown: the named ones, or as many as were asked for, drawn by the root.
+    """Return the explicitly selected changes, or a sample determined by the root hash.
 
-    Nobody knows the root before everything in it has happened, and everybody can draw again: the lowest
-    SHA-256 of the root and the label.
+    The sample is the changes with the lowest SHA-256 of the root and label. It cannot be predicted
+    before the events are recorded, and anyone can recompute it.
 
     Raises:
-        CannotBuild: a named one is not in scope.
+        CannotBuild: A selected change is not in scope.
     """
     if scope.sampled is not None:
-        foreign = sorted(set(scope.sampled) - set(numbers))
-        if foreign:
-            raise CannotBuild(f"CR-{foreign[0]} is to be sampled, and is not in the scope.")
+        out_of_scope = sorted(set(scope.sampled) - set(numbers))
+        if out_of_scope:
+            raise CannotBuild(
+                f"Cannot sample CR-{out_of_scope[0]} because it is not in the pack's scope."
+            )
         return list(scope.sampled)
-    drawn = sorted(numbers, key=lambda number: hashlib.sha256(root + b"CR-%d" % number).digest())
-    return sorted(drawn[: scope.samples])
+    ranked = sorted(numbers, key=lambda number: hashlib.sha256(root + b"CR-%d" % number).digest())
+    return sorted(ranked[: scope.samples])
 
 
 def streams_of(
     snapshot: Snapshot, sources: Sequence[PopulationSource], numbers: Sequence[int], scope: Scope
 ) -> dict[int, list[str]]:
-    """Return the streams that a sample of each change shows."""
-    found: dict[int, list[str]] = {number: [] for number in numbers}
+    """Return the streams to include in each change's sample."""
+    streams_by_change: dict[int, list[str]] = {number: [] for number in numbers}
     parameters = {**scope.parameters, "numbers": list(numbers)}
     for source in sources:
         if source.streams:
             for number, stream, in_sample in snapshot.rows(source.streams, parameters):
-                if in_sample and number in found:
-                    found[number].append(stream)
-    return found
+                if in_sample and number in streams_by_change:
+                    streams_by_change[number].append(stream)
+    return streams_by_change
 
 
 def add_sample(
     archive: Archive, snapshot: Snapshot, log: SealedLog, number: int, streams: Sequence[str]
 ) -> Sample:
-    """Add everything about one change."""
+    """Add all files of one sampled change to the archive."""
     label = f"CR-{number}"
-    wanted = {"streams": list(streams), "size": log.size}
-    indexes = [row[0] for row in snapshot.all(_OF_STREAMS, wanted)]
+    params = {"streams": list(streams), "size": log.size}
+    indexes = [row[0] for row in snapshot.all(_OF_STREAMS, params)]
     entries = list(sealed_entries(snapshot, indexes))
     disclosed = _disclosed(snapshot, entries)
-    names = {uid: {f: pair[1] for f, pair in of.items()} for uid, of in disclosed.items()}
+    names = {
+        uid: {name: pair[1] for name, pair in fields.items()} for uid, fields in disclosed.items()
+    }
     change = change_of(label, entries, names)
     base = f"samples/{label}"
     for sealed in entries:
         archive.add(f"{base}/entries/{sealed.uid}.json", sealed.raw)
         archive.add(f"{base}/proofs/{sealed.uid}.tlog-proof", log.proof(sealed.index))
     archive.add(f"{base}/events.jsonl", b"".join(sealed.line for sealed in entries))
-    archive.add(f"{base}/timeline.csv", document(TIMELINE, [_row(s, names) for s in entries]))
+    archive.add(
+        f"{base}/timeline.csv", document(TIMELINE, [_row(sealed, names) for sealed in entries])
+    )
     archive.add(f"{base}/disclosures.json", orjson.dumps(disclosed, option=orjson.OPT_SORT_KEYS))
     missing = _attach(archive, base, entries)
     sample = Sample(change, entries, disclosed, missing)
@@ -110,33 +116,35 @@ def add_sample(
 def _disclosed(
     snapshot: Snapshot, entries: Sequence[Sealed]
 ) -> dict[str, dict[str, Sequence[str]]]:
-    """Return, by event, the salt and value behind each commitment that may be shown."""
+    """Return the salt and value of each disclosable private field, by event."""
     by_row = {sealed.event_id: sealed.uid for sealed in entries}
     opened = opened_rows(snapshot.all(DISCLOSED, {"ids": list(by_row)}))
     return {
-        by_row[event_id]: {f: pair for f, pair in opened[event_id].items() if f not in _WITHHELD}
+        by_row[event_id]: {
+            name: pair for name, pair in opened[event_id].items() if name not in _WITHHELD
+        }
         for event_id in sorted(opened)
     }
 
 
 def _row(sealed: Sealed, names: Mapping[str, Mapping[str, str]]) -> Sequence[Any]:
-    said = names.get(sealed.uid, {})
+    disclosed = names.get(sealed.uid, {})
     body = sealed.body
     return (
         sealed.index,
         sealed.uid,
         sealed.entry["at"],
         body["actor"]["id"],
-        said.get("actor", ""),
+        disclosed.get("actor", ""),
         body["type"],
         body.get("outcome", ""),
-        sentence_for(body, sealed.entry["s"], said),
+        sentence_for(body, sealed.entry["s"], disclosed),
         sealed.leaf_hash,
     )
 
 
 def _attach(archive: Archive, base: str, entries: Sequence[Sealed]) -> list[str]:
-    """Add the files that the entries name; return those that are not there any more."""
+    """Add the evidence files that the entries refer to, and return the missing digests."""
     digests = {
         str(part_of(sealed.body, "data").get("sha256"))
         for sealed in entries
@@ -153,32 +161,35 @@ def _attach(archive: Archive, base: str, entries: Sequence[Sealed]) -> list[str]
 
 
 def summary(sample: Sample) -> str:
-    """Return the change on one page of text, with every signature's name, time and meaning."""
+    """Return a plain-text summary with the name, time and meaning of each approval."""
     change = sample.change
     lines = [
-        f"{change.label}: {change.release} on {change.environment} of {change.project} ({change.kind})",
+        f"{change.label}: {change.release} to {change.environment} in {change.project} ({change.kind})",
         f"Content        {change.content_digest}",
-        f"Asked for by   {change.requester_name or '(erased)'} ({change.requester}), {change.at}",
+        f"Requested by   {change.requester_name or '(erased)'} ({change.requester}), {change.at}",
         f"Reason         {change.reason or '(erased)'}",
-        f"Sealed by      {change.sealer or '(not in the pack)'}",
+        f"Release author {change.sealer or '(not in the pack)'}",
         f"State          {change.state}, {change.last_at}",
         f"Deployed       {change.deployed_at or 'no'}",
         f"Approved first {_said(change.approved_first)}",
-        f"By others      {_said(change.nobody_own)}",
-        f"Entries        {change.events} of its own, {len(sample.entries)} with release and contents",
+        f"Independent    {_said(change.nobody_own)}",
+        (
+            f"Entries        {change.events} for the change, {len(sample.entries)} including its "
+            "release and artifacts"
+        ),
         "",
-        "Signatures",
+        "Approvals",
     ]
-    for each in change.signatures:
+    for signature in change.signatures:
         lines += [
-            f"  {each.name} ({each.actor}), {each.roles or 'no role'}",
-            f"    {each.at}  meaning: {'approval' if each.decision == 'approved' else 'rejection'}",
-            f"    statement {each.statement_digest}",
-            f"    {each.comment}".rstrip(),
+            f"  {signature.name} ({signature.actor}), {signature.roles or 'no role'}",
+            f"    {signature.at}  meaning: {'approval' if signature.decision == 'approved' else 'rejection'}",
+            f"    statement {signature.statement_digest}",
+            f"    {signature.comment}".rstrip(),
         ]
-    lines += [f"Attachment {digest} is lost." for digest in sample.missing]
+    lines += [f"Attachment {digest} is missing." for digest in sample.missing]
     return "\n".join([*lines, ""])
 
 
 def _said(holds: bool | None) -> str:  # noqa: FBT001 -- a fact, not a switch
-    return {True: "yes", False: "NO", None: "nothing to say"}[holds]
+    return {True: "yes", False: "NO", None: "not applicable"}[holds]

@@ -1,4 +1,4 @@
-"""What a pack is to hold: which changes, of which time, how much of the log."""
+"""The scope of an evidence pack: changes, period, samples and how much of the log."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
@@ -23,24 +23,23 @@ class Mode(StrEnum):
     PART = "part"
     """The entries in scope, with the tiles that prove them."""
     FULL = "full"
-    """Every entry of the log: anybody can draw the population anew."""
+    """Every entry of the log, so that anyone can recompute the lists."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Scope:
-    """What is asked for.
+    """The requested content of a pack.
 
     Attributes:
-        project: slug of the only project; None is all of them.
-        environment: name of the only environment; needs a project.
-        change_requests: numbers of the only change requests; None is all that had an event in the period.
-        since: beginning of the period, included.
-        until: its end, not included.
-        control: name of the control whose checks go into the pack row by row, such as ``soc2/CC8.1``.
-        mode: how much of the log.
-        samples: how many change requests are drawn to be shown with everything.
-        sampled: numbers of those to be shown instead of drawn ones.
-        purpose: what the pack is for, in the asker's words.
+        project: A project slug, or None for all.
+        environment: An environment name. Requires a project.
+        change_requests: Change request numbers, or None for all with an event in the period.
+        since: The start of the period, inclusive.
+        until: The end of the period, exclusive.
+        control: A control whose check results to include, such as ``soc2/CC8.1``.
+        samples: The number of changes to sample.
+        sampled: Change request numbers to use instead of a random sample.
+        purpose: The requester's description of the pack's purpose.
     """
 
     project: str | None = None
@@ -56,25 +55,25 @@ class Scope:
 
     @classmethod
     def of(cls, document: Mapping[str, Any]) -> Self:
-        """Return the scope that ``document`` wrote."""
-        drawn = document["samples"]
+        """Parse the JSON form that ``document`` returns."""
+        sampling = document["samples"]
         return cls(
             project=document["project"],
             environment=document["environment"],
             change_requests=_numbers(document["change_requests"]),
             since=_moment(document["since"]),
             until=_moment(document["until"]),
-            control=document.get("control"),  # packs of earlier versions do not say
+            control=document.get("control"),  # absent in older packs
             mode=Mode(document["mode"]),
-            samples=drawn.get("drawn", 0),
-            sampled=_numbers(drawn.get("named")),
+            samples=sampling.get("drawn", 0),
+            sampled=_numbers(sampling.get("named")),
             purpose=document["purpose"],
         )
 
     @property
     def document(self) -> dict[str, Any]:
-        """The scope as JSON, as the pack holds it."""
-        named = None if self.sampled is None else list(self.sampled)
+        """The scope as stored in ``scope.json``."""
+        selected = None if self.sampled is None else list(self.sampled)
         return {
             "scope": VERSION,
             "project": self.project,
@@ -84,13 +83,13 @@ class Scope:
             "until": in_utc(self.until),
             "control": self.control,
             "mode": str(self.mode),
-            "samples": {"drawn": self.samples} if named is None else {"named": named},
+            "samples": {"drawn": self.samples} if selected is None else {"named": selected},
             "purpose": self.purpose,
         }
 
     @property
     def parameters(self) -> dict[str, Any]:
-        """The values for the populations' SQL."""
+        """The SQL parameters for the lists."""
         return {
             "project": self.project,
             "projects": [self.project] if self.project else None,
@@ -102,12 +101,12 @@ class Scope:
 
     @property
     def is_everything(self) -> bool:
-        """Whether it takes in everything of a project (or of the portal) in the period."""
+        """Whether the scope is unrestricted by environment and change request."""
         return self.environment is None and self.change_requests is None
 
     @property
     def sentence(self) -> str:
-        """The scope in words."""
+        """A human-readable description of the scope."""
         parts = [f"project {self.project}" if self.project else "all projects"]
         if self.environment:
             parts.append(f"environment {self.environment}")
@@ -118,26 +117,28 @@ class Scope:
         if self.until:
             parts.append(f"to {self.until:%Y-%m-%d %H:%M} UTC")
         if self.control:
-            parts.append(f"the control {self.control}")
-        parts.append("the whole log" if self.mode == Mode.FULL else "the log's part")
+            parts.append(f"control {self.control}")
+        parts.append("full audit log" if self.mode == Mode.FULL else "in-scope audit events")
         return ", ".join(parts)
 
     def checked(self) -> "Scope":
-        """Return the scope in its one form.
+        """Validate the scope and return it in normalized form.
 
         Raises:
-            PackRefused: it makes no sense.
+            PackRefused: The scope is invalid.
         """
         if self.environment and not self.project:
-            raise PackRefused("Say which project the environment is in.", field="environment")
+            raise PackRefused("Select a project to filter by environment.", field="environment")
         if self.since and self.until and self.since >= self.until:
-            raise PackRefused("The period ends before it begins.", field="until")
+            raise PackRefused("The end of the period must be after its start.", field="until")
         if self.control is not None and control_named(self.control) is None:
-            raise PackRefused("There is no such control.", field="control")
+            raise PackRefused("The control does not exist.", field="control")
         if not 0 <= self.samples <= MOST_SAMPLES:
-            raise PackRefused(f"Draw 0 to {MOST_SAMPLES} samples.", field="samples")
+            raise PackRefused(f"The sample size must be from 0 to {MOST_SAMPLES}.", field="samples")
         if len(self.purpose) > LONGEST_PURPOSE or "\x00" in self.purpose:
-            raise PackRefused(f"At most {LONGEST_PURPOSE} characters.", field="purpose")
+            raise PackRefused(
+                f"The purpose can be at most {LONGEST_PURPOSE} characters long.", field="purpose"
+            )
         return replace(
             self,
             change_requests=_checked(self.change_requests, MOST_NAMED, "change_requests"),
@@ -146,23 +147,23 @@ class Scope:
         )
 
 
-def _checked(numbers: tuple[int, ...] | None, most: int, field: str) -> tuple[int, ...] | None:
+def _checked(numbers: tuple[int, ...] | None, limit: int, field: str) -> tuple[int, ...] | None:
     if numbers is None:
         return None
-    if not numbers or len(numbers) > most:
-        raise PackRefused(f"Name 1 to {most} change requests.", field=field)
+    if not numbers or len(numbers) > limit:
+        raise PackRefused(f"Specify 1 to {limit} change requests.", field=field)
     if any(not 0 < number < 2**63 for number in numbers):
-        raise PackRefused("There is no change request of such a number.", field=field)
+        raise PackRefused("A change request number is out of range.", field=field)
     return tuple(sorted(set(numbers)))
 
 
 def _listed(numbers: tuple[int, ...]) -> str:
-    shown = ", ".join(f"CR-{number}" for number in numbers[:5])
-    return shown if len(numbers) <= 5 else f"{shown} and {len(numbers) - 5} more"  # noqa: PLR2004 -- as above
+    labels = ", ".join(f"CR-{number}" for number in numbers[:5])
+    return labels if len(numbers) <= 5 else f"{labels} and {len(numbers) - 5} more"  # noqa: PLR2004 -- as above
 
 
-def _numbers(listed: list[int] | None) -> tuple[int, ...] | None:
-    return None if listed is None else tuple(listed)
+def _numbers(numbers: list[int] | None) -> tuple[int, ...] | None:
+    return None if numbers is None else tuple(numbers)
 
 
 def _moment(text: str | None) -> datetime | None:

@@ -1,4 +1,4 @@
-"""The log as the pack proves it: the newest signed checkpoint, its keys, its tree."""
+"""The part of the transparency log that a pack proves: checkpoint, keys and Merkle tree."""
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
@@ -29,9 +29,11 @@ WHERE c.size > (SELECT idx FROM audit_leaf WHERE event_id = %(event)s)
     AND (NOT %(witnessed)s OR EXISTS (SELECT FROM audit_quorum q WHERE q.checkpoint_id = c.id))
 ORDER BY c.size LIMIT 1
 """
-"""The first checkpoint over an event: a pack that is built again, after a crash, has the same. Where the
-policy asks for witnesses it is the first that has them: a pack that does not meet its own policy proves
-nothing to whoever checks it."""
+"""The first checkpoint that covers an event, so that a rebuild after a crash uses the same one.
+
+If the policy requires witnesses, the checkpoint must have a quorum. Otherwise the pack would fail
+verification against its own policy.
+"""
 _COSIGNED: Final = (
     "SELECT line FROM audit_cosignature WHERE checkpoint_id = %(checkpoint)s ORDER BY id"
 )
@@ -47,7 +49,7 @@ _STRIDE: Final = 16 * WIDTH
 
 @dataclass
 class SealedLog:
-    """A signed tree, and what verifies it."""
+    """A signed checkpoint with the keys and tree needed to verify it."""
 
     checkpoint: Checkpoint
     note: Note
@@ -66,19 +68,19 @@ class SealedLog:
     @property
     def key(self) -> VerifierKey:
         """The log's key that signed the checkpoint."""
-        names = {(each.name, each.key_id) for each in self.note.signatures}
+        names = {(signature.name, signature.key_id) for signature in self.note.signatures}
         signed = [key for key in self.keys if (key.name, key.key_id) in names]
         ed25519 = [key for key in signed if key.type is SignatureType.ED25519]
         if not ed25519:
-            raise CannotBuild("The newest checkpoint is not signed by a key that is published.")
+            raise CannotBuild("The checkpoint is not signed by a published log key.")
         return ed25519[0]
 
-    # ── files ────────────────────────────────────────────────────────────────────────────────────
-
     def add_word(self, archive: Archive) -> None:
-        """Add the checkpoint, the key, and both once more as openssl reads them."""
+        """Add the checkpoint, keys and witness policy, with copies in the formats OpenSSL reads."""
         key = self.key
-        signature = next(each.payload for each in self.note.signatures if each.is_by(key))
+        signature = next(
+            signature.payload for signature in self.note.signatures if signature.is_by(key)
+        )
         pem = Ed25519PublicKey.from_public_bytes(key.public).public_bytes(
             Encoding.PEM, PublicFormat.SubjectPublicKeyInfo
         )
@@ -86,66 +88,68 @@ class SealedLog:
         archive.add("log/checkpoint.body", self.note.text.encode())
         archive.add("log/checkpoint.sig", signature)
         archive.add("log.pem", pem)
-        archive.add("log.vkey", "".join(f"{each}\n" for each in self.keys).encode())
+        archive.add("log.vkey", "".join(f"{log_key}\n" for log_key in self.keys).encode())
         archive.add("policy.tlog", str(self.policy).encode())
         if self.history:
             archive.add("keys-history.json", self.history)
 
     def add_tiles(
-        self, archive: Archive, wanted: set[int] | None, tick: Callable[[int], None]
+        self, archive: Archive, tile_indexes: set[int] | None, on_progress: Callable[[int], None]
     ) -> None:
-        """Add the tiles over the tree; of level 0 those that are wanted, or all with all entries.
+        """Add the tree's tiles.
+
+        Level 0 is limited to ``tile_indexes``. If that is None, add all tiles and all entries.
 
         Raises:
-            CannotBuild: the leaves do not lead to the root that was signed.
+            CannotBuild: The leaves do not match the signed root.
         """
         edge = Edge()
         for start in range(0, self.size, _STRIDE):
             for tile, data in edge.extend(self._leaves(start, min(start + _STRIDE, self.size))):
-                self._add_tile(archive, tile, data, wanted)
-            if wanted is None:
+                self._add_tile(archive, tile, data, tile_indexes)
+            if tile_indexes is None:
                 self._add_bundles(archive, start)
-            tick(min(start + _STRIDE, self.size))
+            on_progress(min(start + _STRIDE, self.size))
         for tile, data in edge.partial_tiles():
             self._add_tile(archive, tile, data, None)
         if edge.size != self.size or edge.root() != self.checkpoint.root:
             raise CannotBuild(
-                f"The {edge.size} leaves in the database do not lead to the root that was signed for "
-                f"{self.size} entries: the log was changed. No pack is built from it."
+                f"Cannot build the pack because the log was modified: the {edge.size} leaves in "
+                f"the database do not match the root signed for {self.size} entries."
             )
 
-    def _add_tile(self, archive: Archive, tile: Tile, data: bytes, wanted: set[int] | None) -> None:
+    def _add_tile(
+        self, archive: Archive, tile: Tile, data: bytes, tile_indexes: set[int] | None
+    ) -> None:
         if tile.level:
             self._upper[tile] = data
-        if tile.level or wanted is None or tile.index in wanted:
+        if tile.level or tile_indexes is None or tile.index in tile_indexes:
             archive.add(f"log/{tile.path}", data)
 
     def _add_bundles(self, archive: Archive, start: int) -> None:
         entries = self._entries(start, min(start + _STRIDE, self.size))
         for index in range(start // WIDTH, -(-min(start + _STRIDE, self.size) // WIDTH)):
-            some = list(islice(entries, WIDTH))
-            archive.add(f"log/{Tile(None, index, len(some)).path}", encode_bundle(some))
+            bundle = list(islice(entries, WIDTH))
+            archive.add(f"log/{Tile(None, index, len(bundle)).path}", encode_bundle(bundle))
 
     def _leaves(self, start: int, end: int) -> list[bytes]:
-        wanted = {"start": start, "end": end}
-        return [row[0] for row in self._snapshot.all(_LEAVES, wanted, binary=True)]
+        params = {"start": start, "end": end}
+        return [row[0] for row in self._snapshot.all(_LEAVES, params, binary=True)]
 
     def _entries(self, start: int, end: int) -> Iterable[bytes]:
-        found = self._snapshot.all(_ENTRIES, {"start": start, "end": end}, binary=True)
-        return iter([row[0] for row in found])
-
-    # ── proofs ───────────────────────────────────────────────────────────────────────────────────
+        rows = self._snapshot.all(_ENTRIES, {"start": start, "end": end}, binary=True)
+        return iter([row[0] for row in rows])
 
     def proof(self, index: int) -> bytes:
-        """Return the ``.tlog-proof`` of an entry; ``add_tiles`` comes first."""
+        """Return an entry's ``.tlog-proof``. Call ``add_tiles`` first."""
         path = tuple(inclusion_path(index, self.size, self._tree()))
         return bytes(InclusionProof(index, path, bytes(self.note)))
 
     def consistency_path(self, old: int) -> list[bytes]:
-        """Return the hashes that lead from a smaller tree to this one; ``add_tiles`` comes first.
+        """Return the consistency proof from an earlier size. Call ``add_tiles`` first.
 
         Raises:
-            ValueError: the size is not ``0 < old <= size``.
+            ValueError: The size is not ``0 < old <= size``.
         """
         return consistency_path(old, self.size, self._tree())
 
@@ -162,15 +166,15 @@ class SealedLog:
 
 
 def sealed_log(snapshot: Snapshot, event_id: int) -> SealedLog:
-    """Return the log as it stood when the event was signed for.
+    """Load the log at the first checkpoint that covers the event.
 
     Raises:
-        NotSealedYet: no checkpoint covers the event.
-        CannotBuild: the checkpoint is not signed by a key that is published.
+        NotSealedYet: No checkpoint covers the event.
+        CannotBuild: The checkpoint is not signed by a published key.
     """
-    place = _published(snapshot)
+    directory = _published(snapshot)
     try:
-        keys = _keys_in(place / KEYS)
+        keys = _keys_in(directory / KEYS)
         policy = _policy(keys)
         pk, text = _covering(snapshot, event_id, witnessed=policy.quorum != NOBODY)
         lines = snapshot.all(_COSIGNED, {"checkpoint": pk})
@@ -179,22 +183,23 @@ def sealed_log(snapshot: Snapshot, event_id: int) -> SealedLog:
         )
         note.verified_by(keys)
         checkpoint = Checkpoint.of_text(note.text)
-        return SealedLog(checkpoint, note, keys, policy, _history_in(place), snapshot)
+        return SealedLog(checkpoint, note, keys, policy, _history_in(directory), snapshot)
     except TlogError as error:
         raise CannotBuild(f"The checkpoint cannot be verified: {error}") from error
 
 
 def _covering(snapshot: Snapshot, event_id: int, *, witnessed: bool) -> tuple[int, str]:
-    wanted = {"event": event_id, "witnessed": witnessed}
-    for pk, text in snapshot.all(_COVERING, wanted):
+    params = {"event": event_id, "witnessed": witnessed}
+    for pk, text in snapshot.all(_COVERING, params):
         return pk, text
-    if witnessed and snapshot.all(_COVERING, {**wanted, "witnessed": False}):
+    if witnessed and snapshot.all(_COVERING, {**params, "witnessed": False}):
         raise NotSealedYet(
-            "The log is signed as far as the request for this pack, and the witnesses that the policy asks "
-            "for have not cosigned it: does the courier run, and do the witnesses answer?"
+            "The required witnesses have not cosigned a checkpoint for this pack yet. Check that "
+            "the courier is running and the witnesses are reachable."
         )
     raise NotSealedYet(
-        "The log is not signed as far as the request for this pack: do the sequencer and the signer run?"
+        "No signed checkpoint covers this pack's request yet. Check that the sequencer and the "
+        "signer are running."
     )
 
 
@@ -203,9 +208,9 @@ def _published(snapshot: Snapshot) -> Path:
     return directory_of(Path(settings.LOG_ROOT), incarnation)
 
 
-def _history_in(place: Path) -> bytes:
-    """Return what the signer says about its keys, now and before; empty if it says nothing."""
-    path = place / KEY_HISTORY
+def _history_in(directory: Path) -> bytes:
+    """Return the signer's key history, or empty bytes if there is none."""
+    path = directory / KEY_HISTORY
     return path.read_bytes() if path.exists() else b""
 
 
@@ -214,13 +219,13 @@ def _keys_in(path: Path) -> list[VerifierKey]:
         lines = path.read_text(encoding="utf-8").splitlines()
     except OSError as error:
         raise CannotBuild(
-            f"The log's public key is not in {path}, where the signer publishes it: does it run?"
+            f"The log's public key is missing from {path}. Check that the signer is running."
         ) from error
     return [VerifierKey.of(line) for line in lines if line.strip()]
 
 
 def _policy(keys: list[VerifierKey]) -> Policy:
-    """Return the policy of this installation; without one it names the log and asks for nobody."""
+    """Return the witness policy, or a default one that requires no witnesses."""
     path = settings.WITNESS_POLICY_FILE
     if path:
         try:

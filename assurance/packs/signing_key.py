@@ -1,7 +1,7 @@
-"""The key that signs manifests, and signatures as ``ssh-keygen -Y sign`` makes them (PROTOCOL.sshsig).
+"""The key that signs pack manifests, in the format of ``ssh-keygen -Y sign`` (PROTOCOL.sshsig).
 
-Not the log's key, which no worker may hold. It is made when the first pack is built and announced in the
-log; whoever steals it can sign a pack, and cannot put its entries into the log.
+It is separate from the log's key, which workers never have. It is generated for the first pack and
+announced in the audit log. A stolen pack key can sign packs but cannot add log entries.
 """
 
 import base64
@@ -34,7 +34,7 @@ def _string(data: bytes) -> bytes:
 
 @dataclass(frozen=True, repr=False)
 class PackKey:
-    """An Ed25519 key in OpenSSH's forms. Its ``repr`` does not show the secret."""
+    """An Ed25519 key with OpenSSH encodings. Its ``repr`` omits the private key."""
 
     private: Ed25519PrivateKey
 
@@ -60,7 +60,7 @@ class PackKey:
         return f"ssh-ed25519 {base64.b64encode(self.blob).decode()}"
 
     def allowed_signers(self, principal: str) -> bytes:
-        """Return the file that says who may sign packs."""
+        """Return the content of an OpenSSH ``allowed_signers`` file for this key."""
         return f'{principal} namespaces="{NAMESPACE}" {self.public_line}\n'.encode()
 
     def sign(self, message: bytes) -> bytes:
@@ -73,9 +73,9 @@ class PackKey:
         head = b"".join(map(_string, parts))
         signature = self.private.sign(b"SSHSIG" + head + _string(hashlib.sha512(data).digest()))
         inner = _string(_KIND) + _string(signature)
-        whole = b"SSHSIG" + struct.pack(">I", 1) + _string(self.blob) + head + _string(inner)
-        text = base64.b64encode(whole).decode()
-        lines = [text[at : at + _LINE] for at in range(0, len(text), _LINE)]
+        blob = b"SSHSIG" + struct.pack(">I", 1) + _string(self.blob) + head + _string(inner)
+        text = base64.b64encode(blob).decode()
+        lines = [text[offset : offset + _LINE] for offset in range(0, len(text), _LINE)]
         return "\n".join(
             ["-----BEGIN SSH SIGNATURE-----", *lines, "-----END SSH SIGNATURE-----", ""]
         ).encode()
@@ -85,19 +85,19 @@ class PackKey:
 
 
 def key_in(path: Path) -> PackKey:
-    """Return the key of a file in OpenSSH's format (unencrypted, mode 0600); make it if there is none.
+    """Load the key from an unencrypted OpenSSH file, creating it with mode 0600 if needed.
 
     Raises:
-        CannotBuild: there is a file, and no Ed25519 key in it.
+        CannotBuild: The file exists but does not contain an Ed25519 key.
     """
     if not path.exists():
         _make(path)
     try:
         key = load_ssh_private_key(path.read_bytes(), None)
     except (ValueError, OSError, TypeError) as error:
-        raise CannotBuild(f"The key for packs in {path} cannot be read: {error}.") from error
+        raise CannotBuild(f"Cannot read the pack signing key in {path}: {error}.") from error
     if not isinstance(key, Ed25519PrivateKey):
-        raise CannotBuild(f"The key for packs in {path} is not of the kind ssh-ed25519.")
+        raise CannotBuild(f"The pack signing key in {path} must be of type ssh-ed25519.")
     return PackKey(key)
 
 
@@ -105,13 +105,13 @@ def _make(path: Path) -> None:
     path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     key = Ed25519PrivateKey.generate()
     secret = key.private_bytes(Encoding.PEM, PrivateFormat.OpenSSH, NoEncryption())
-    aside = path.with_name(f"{path.name}.{os.getpid()}")
-    handle = os.open(aside, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    temp_path = path.with_name(f"{path.name}.{os.getpid()}")
+    handle = os.open(temp_path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     with os.fdopen(handle, "wb") as out:
         out.write(secret)
         out.flush()
         os.fsync(out.fileno())
-    # Two workers may be at it: the first one's key stays, whole.
+    # Linking is atomic, so if two workers race, the first complete key wins.
     with suppress(FileExistsError):
-        path.hardlink_to(aside)
-    aside.unlink()
+        path.hardlink_to(temp_path)
+    temp_path.unlink()

@@ -1,7 +1,8 @@
-"""When the log was in which state: stamped checkpoints, and the proof that the pack's one continues them.
+"""Trusted timestamps in packs, with proofs that the pack's checkpoint extends them.
 
-A time-stamp authority (RFC 3161) signed that a checkpoint existed at a time; a consistency proof (RFC 6962,
-section 2.1.2) leads from it to the pack's own. At most two go into a pack, whatever the log's age.
+A timestamp authority (RFC 3161) certifies that a checkpoint existed at a given time, and a
+consistency proof (RFC 6962, section 2.1.2) links it to the pack's checkpoint. A pack contains at
+most two timestamps.
 """
 
 import hashlib
@@ -34,7 +35,7 @@ SELECT c.note, a.token FROM audit_anchor a JOIN audit_checkpoint c ON c.id = a.c
 WHERE a.kind = %(kind)s AND c.size > %(above)s AND c.size <= %(size)s
     AND a.made_at <= (SELECT recorded_at FROM audit_event WHERE id = %(event)s)
 """
-"""Stamps from before the request: a pack that is built again, after a crash, has the same."""
+"""Only timestamps from before the request, so that a rebuild after a crash uses the same ones."""
 _NEWEST: Final = f"{_STAMPED} ORDER BY c.size DESC, a.id LIMIT 1"
 _FIRST: Final = f"{_STAMPED} ORDER BY c.size, a.id LIMIT 1"
 _LAST_BEFORE: Final = """
@@ -45,7 +46,7 @@ WHERE l.idx < %(size)s AND e.recorded_at < %(until)s ORDER BY l.idx DESC LIMIT 1
 
 @dataclass(frozen=True)
 class StampedCheckpoint:
-    """A checkpoint as it was signed, and the stamp over its text."""
+    """A signed checkpoint and its timestamp token."""
 
     note: Note
     checkpoint: Checkpoint
@@ -54,10 +55,10 @@ class StampedCheckpoint:
 
     @classmethod
     def of(cls, note: str, token: bytes) -> Self:
-        """Read what is kept.
+        """Parse a stored checkpoint and token.
 
         Raises:
-            CannotBuild: it is no checkpoint with a stamp over it.
+            CannotBuild: Either is invalid, or the token is not for this checkpoint.
         """
         try:
             signed = Note.of(note.encode())
@@ -65,18 +66,18 @@ class StampedCheckpoint:
             stamp = stamp_in(token, signed.text.encode())
         except (TlogError, AnchorInvalid) as error:
             raise CannotBuild(
-                f"A time stamp that is kept beside the log was changed: {error} No pack is built with it."
+                f"Cannot build the pack because a stored timestamp was modified: {error}"
             ) from error
         return cls(signed, checkpoint, token, stamp)
 
     @property
     def at(self) -> datetime:
-        """The time that the stamp says: the checkpoint existed then at the latest."""
+        """The certified time. The checkpoint existed no later than this."""
         return self.stamp.time
 
     @property
     def document(self) -> Mapping[str, Any]:
-        """As the statement says it."""
+        """The timestamp as listed in the statement of completeness."""
         return {
             "size": self.checkpoint.size,
             "at": in_utc(self.at),
@@ -85,70 +86,68 @@ class StampedCheckpoint:
         }
 
 
-def sentence_of(stated: Mapping[str, Any]) -> str:
-    """Return what a stamp says, of its ``document``."""
-    at, by = stated["at"][:19].replace("T", " "), stated["authority"] or "the authority"
-    return (
-        f"The log's first {stated['size']} entries were there on {at} UTC at the latest, says {by}."
-    )
+def sentence_of(stamp: Mapping[str, Any]) -> str:
+    """Describe a timestamp, given its ``document``."""
+    at, by = stamp["at"][:19].replace("T", " "), stamp["authority"] or "the timestamp authority"
+    return f"According to {by}, the first {stamp['size']} log entries existed by {at} UTC."
 
 
 def stamped_checkpoints(
     snapshot: Snapshot, log: SealedLog, scope: Scope, event_id: int
 ) -> list[StampedCheckpoint]:
-    """Return the stamped checkpoints that matter, the smallest first.
+    """Return the relevant timestamped checkpoints, smallest first.
 
-    They are the newest one that the pack's checkpoint covers; and, if the scope has an end, the first one
-    that covers everything recorded before it.
+    These are the latest one that the pack's checkpoint covers and, if the period has an end, the
+    first one that covers the whole period.
 
     Args:
-        event_id: the request for the pack.
+        event_id: The pack's request event.
 
     Raises:
-        CannotBuild: what is kept was changed.
+        CannotBuild: A stored timestamp was modified.
     """
-    wanted = {"kind": RFC_3161, "above": 0, "size": log.size, "event": event_id}
-    rows = snapshot.all(_NEWEST, wanted)
+    params = {"kind": RFC_3161, "above": 0, "size": log.size, "event": event_id}
+    rows = snapshot.all(_NEWEST, params)
     if scope.until:
         last = snapshot.one(_LAST_BEFORE, {"size": log.size, "until": scope.until})
         if last is not None:
-            rows += snapshot.all(_FIRST, {**wanted, "above": last})
-    found = [StampedCheckpoint.of(note, bytes(token)) for note, token in rows]
-    by_size = {each.checkpoint.size: each for each in found}
+            rows += snapshot.all(_FIRST, {**params, "above": last})
+    candidates = [StampedCheckpoint.of(note, bytes(token)) for note, token in rows]
+    by_size = {item.checkpoint.size: item for item in candidates}
     return [by_size[size] for size in sorted(by_size)]
 
 
 def add_stamps(archive: Archive, log: SealedLog, stamped: list[StampedCheckpoint]) -> None:
-    """Add each stamped checkpoint, its stamp and its consistency proof; ``add_tiles`` comes first.
+    """Add each checkpoint with its timestamp and consistency proof. Call ``add_tiles`` first.
 
     Raises:
-        CannotBuild: the log does not continue a stamped checkpoint.
+        CannotBuild: The log is inconsistent with a timestamped checkpoint.
     """
-    for each in stamped:
-        size = each.checkpoint.size
-        archive.add(f"{PLACE}/{size}/checkpoint", bytes(each.note))
-        archive.add(f"{PLACE}/{size}/checkpoint.body", each.note.text.encode())
-        archive.add(f"{PLACE}/{size}/checkpoint.tsr", each.token)
-        archive.add(f"log/consistency/{size}-{log.size}.txt", _proof(log, each.checkpoint))
+    for item in stamped:
+        size = item.checkpoint.size
+        archive.add(f"{PLACE}/{size}/checkpoint", bytes(item.note))
+        archive.add(f"{PLACE}/{size}/checkpoint.body", item.note.text.encode())
+        archive.add(f"{PLACE}/{size}/checkpoint.tsr", item.token)
+        archive.add(f"log/consistency/{size}-{log.size}.txt", _proof(log, item.checkpoint))
     if stamped and (roots := _roots()):
         archive.add(ROOTS, roots)
 
 
 def _proof(log: SealedLog, earlier: Checkpoint) -> bytes:
-    """Return the proof as lines of base64, the hashes that the log serves under ``audit/log/consistency``."""
+    """Return the consistency proof as base64 lines, as served by ``audit/log/consistency``."""
     path = log.consistency_path(earlier.size)
     try:
         check_consistency(earlier.size, log.size, path, earlier.root, log.checkpoint.root)
     except TlogError as error:
         raise CannotBuild(
-            f"The log does not continue the checkpoint over {earlier.size} entries, which was stamped: "
-            f"{error} No pack is built from it."
+            "Cannot build the pack because the log is inconsistent with the timestamped "
+            f"checkpoint of {earlier.size} entries: {error}"
         ) from error
-    return "".join(f"{to_base64(each)}\n" for each in path).encode()
+    return "".join(f"{to_base64(node)}\n" for node in path).encode()
 
 
 def _roots() -> bytes:
-    """Return the certificates under which this portal believes stamps; empty if it has none at hand."""
+    """Return the trusted timestamp root certificates, or empty bytes if unavailable."""
     try:
         return Path(settings.TIMESTAMP_ROOTS_FILE).read_bytes()
     except OSError:

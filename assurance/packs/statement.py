@@ -1,6 +1,6 @@
-"""The statement of completeness: how each file was drawn, how many rows it has, what was counted twice.
+"""The statement of completeness: each file's query and row count, and the reconciliation.
 
-Auditors call it IPE: information produced by the entity. The counts come from one snapshot.
+Auditors call this IPE (information produced by the entity). All counts use one snapshot.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -26,7 +26,7 @@ _COLUMNS: Final = ("file", "place", "column", "meaning")
 
 @dataclass(frozen=True)
 class Listed:
-    """A file of rows in the pack; ``columns`` are their names and what each of them means."""
+    """A tabular file in the pack. ``columns`` maps column names to descriptions."""
 
     path: str
     title: str
@@ -37,7 +37,6 @@ class Listed:
 
     @property
     def document(self) -> dict[str, Any]:
-        """As the statement says it."""
         return {
             "path": self.path,
             "title": self.title,
@@ -52,7 +51,7 @@ class Listed:
 
 @dataclass(frozen=True)
 class Compared:
-    """Two counts."""
+    """The result of one reconciliation check."""
 
     check: str
     expected: int
@@ -65,7 +64,6 @@ class Compared:
 
     @property
     def document(self) -> dict[str, Any]:
-        """As the statement says it."""
         return {
             "check": self.check,
             "expected": self.expected,
@@ -76,20 +74,20 @@ class Compared:
 
 @dataclass
 class Statement:
-    """Collects what the pack's parts say about themselves."""
+    """Collects the pack's file descriptions and reconciliation results."""
 
     files: list[Listed] = field(default_factory=list)
     compared: list[Compared] = field(default_factory=list)
     control: Mapping[str, Any] | None = None
-    """What ``control.json`` says, if the pack is about a control."""
+    """The content of ``control.json``, if the pack covers a control."""
     _meanings: Mapping[str, str] = field(default_factory=meanings)
 
     def explained(
         self, columns: Iterable[str], own: Mapping[str, str] | None = None
     ) -> dict[str, str]:
-        """Return what columns mean, in their order; ``own`` before what every list calls so."""
-        known = {**self._meanings, **(own or {})}
-        return {name: known[name] for name in columns}
+        """Return the columns' descriptions in order. ``own`` overrides the shared descriptions."""
+        descriptions = {**self._meanings, **(own or {})}
+        return {name: descriptions[name] for name in columns}
 
     def draw(
         self,
@@ -98,7 +96,7 @@ class Statement:
         population: Population,
         parameters: dict[str, Any],
     ) -> None:
-        """Add a list, row by row."""
+        """Stream a list into the archive as CSV."""
         path = f"population/{population.name}.csv"
         number = 0
         with (
@@ -106,14 +104,14 @@ class Statement:
             archive.adding(path) as out,
         ):
             out.write(line(columns).encode())
-            some: list[str] = []
+            batch: list[str] = []
             for row in rows:
-                some.append(line(row))
+                batch.append(line(row))
                 number += 1
-                if len(some) == _CHUNK:
-                    out.write("".join(some).encode())
-                    some.clear()
-            out.write("".join(some).encode())
+                if len(batch) == _CHUNK:
+                    out.write("".join(batch).encode())
+                    batch.clear()
+            out.write("".join(batch).encode())
         self.files.append(
             Listed(
                 path,
@@ -128,48 +126,52 @@ class Statement:
     def compare(
         self, snapshot: Snapshot, sources: Sequence[PopulationSource], parameters: dict[str, Any]
     ) -> None:
-        """Count on both sides."""
+        """Run the reconciliation checks."""
         for source in sources:
-            for each in source.reconciliations:
-                expected = int(snapshot.one(each.expected, parameters))
-                actual = int(snapshot.one(each.actual, parameters))
-                self.compared.append(Compared(each.check, expected, actual))
+            for reconciliation in source.reconciliations:
+                expected = int(snapshot.one(reconciliation.expected, parameters))
+                actual = int(snapshot.one(reconciliation.actual, parameters))
+                self.compared.append(Compared(reconciliation.check, expected, actual))
 
     @property
     def in_reading_order(self) -> list[Listed]:
-        """The files as they are told to people: the lists before the events in their formats."""
-        return sorted(self.files, key=lambda each: not each.path.startswith("population/"))
+        """The files in display order: lists first, then event files."""
+        return sorted(self.files, key=lambda item: not item.path.startswith("population/"))
 
     @property
     def exceptions(self) -> list[Compared]:
-        """The counts that differ."""
-        return [each for each in self.compared if each.result != "equal"]
+        """The reconciliation checks whose counts differ."""
+        return [item for item in self.compared if item.result != "equal"]
 
-    def add_to(self, archive: Archive, about: dict[str, Any], scope: Scope) -> None:
-        """Add the statement and its comparisons as a table."""
-        rows = [(each.check, each.expected, each.actual, each.result) for each in self.compared]
-        self._add_table(archive, "reconciliation", "What was counted twice", _COMPARED, rows)
-        tables = {each.path: each.columns for each in self.files}
+    def add_to(self, archive: Archive, metadata: dict[str, Any], scope: Scope) -> None:
+        """Add the statement, the reconciliation table and the column descriptions to the archive."""
+        rows = [(item.check, item.expected, item.actual, item.result) for item in self.compared]
+        self._add_table(
+            archive,
+            "reconciliation",
+            "Reconciliation of the database with the audit log",
+            _COMPARED,
+            rows,
+        )
+        tables = {file.path: file.columns for file in self.files}
         tables["population/columns.csv"] = self.explained(_COLUMNS)
         tables["samples/*/timeline.csv"] = self.explained(TIMELINE)
-        listed = [
+        column_rows = [
             (path, number, name, meaning)
             for path in sorted(tables)
             for number, (name, meaning) in enumerate(tables[path].items(), 1)
         ]
-        self._add_table(
-            archive, "columns", "What each column of each table means", _COLUMNS, listed
-        )
+        self._add_table(archive, "columns", "Descriptions of all columns", _COLUMNS, column_rows)
         values = {name: _value(scope.parameters.get(name)) for name in PARAMETERS if name != "size"}
-        whole = {
+        content = {
             "statement": VERSION,
-            **about,
-            "parameters": {**values, "size": about["log"]["size"]},
-            "files": [each.document for each in sorted(self.files, key=lambda each: each.path)],
-            "reconciliation": [each.document for each in self.compared],
+            **metadata,
+            "parameters": {**values, "size": metadata["log"]["size"]},
+            "files": [file.document for file in sorted(self.files, key=lambda item: item.path)],
+            "reconciliation": [item.document for item in self.compared],
         }
         option = orjson.OPT_INDENT_2 | orjson.OPT_SORT_KEYS
-        archive.add("ipe_statement.json", orjson.dumps(whole, option=option) + b"\n")
+        archive.add("ipe_statement.json", orjson.dumps(content, option=option) + b"\n")
 
     def _add_table(
         self,

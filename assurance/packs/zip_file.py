@@ -1,7 +1,7 @@
-"""A ZIP in the order of its names, without times, the same bytes for the same content.
+"""A reproducible ZIP writer: members are sorted by name and have a fixed timestamp.
 
-Members are compressed as they come, aside, and are put together in order at the end: a pack knows the
-hash of every file before it writes its first one, the manifest. ZIP64 where a number needs it (APPNOTE 4.3).
+Members are compressed into temporary files and assembled at the end, because the manifest comes
+first and needs every hash. Uses ZIP64 where necessary (APPNOTE 4.3).
 """
 
 import hashlib
@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from typing import IO, BinaryIO, Final
 
 LEVEL: Final = 3
-"""Of zlib. Half the time of 6 for a tenth more bytes on such text."""
+"""Twice as fast as zlib level 6, for about 10% more bytes on this kind of text."""
 
 _CHUNK: Final = 1 << 20
 _DEFLATED: Final = 8
@@ -22,7 +22,7 @@ _ZIP64: Final = 45
 _MOST_32: Final = 0xFFFFFFFF
 _MOST_16: Final = 0xFFFF
 _DOS_TIME: Final = (0, (1 << 5) | 1)
-"""Midnight of 1 January 1980, the beginning of ZIP's time."""
+"""Midnight on January 1, 1980, the ZIP epoch."""
 _REGULAR_FILE: Final = 0o100644 << 16
 _MADE_BY_UNIX: Final = (3 << 8) | _ZIP64
 
@@ -35,7 +35,7 @@ _LOCATOR: Final = struct.Struct("<IIQI")
 
 @dataclass(frozen=True)
 class Member:
-    """A file of the archive. ``start`` and ``packed`` say where its compressed bytes lie aside."""
+    """An archive member. ``start`` and ``packed`` locate its compressed bytes in a temporary file."""
 
     name: str
     sha256: str
@@ -46,16 +46,15 @@ class Member:
 
 
 class MemberWriter:
-    """Takes the bytes of one member."""
+    """Compresses and hashes one member."""
 
-    def __init__(self, aside: BinaryIO) -> None:
-        self._aside = aside
+    def __init__(self, spool: BinaryIO) -> None:
+        self._aside = spool
         self._deflate = zlib.compressobj(LEVEL, zlib.DEFLATED, -15)
         self._sha256 = hashlib.sha256()
         self._crc = self.size = self.packed = 0
 
     def write(self, data: bytes) -> None:
-        """Append."""
         self._sha256.update(data)
         self._crc = zlib.crc32(data, self._crc)
         self.size += len(data)
@@ -66,25 +65,24 @@ class MemberWriter:
         self._aside.write(data)
 
     def finish(self, name: str, start: int) -> Member:
-        """Return what became of it."""
+        """Flush the compressor and return the member's metadata."""
         self._put(self._deflate.flush())
         digest = self._sha256.hexdigest()
         return Member(name, digest, self._crc, self.size, self.packed, start)
 
 
 class Archive:
-    """Collects members, in any order; ``assemble`` writes the ZIP. Memory does not grow with them."""
+    """Collects members in any order and keeps their content on disk. ``assemble`` writes the ZIP."""
 
     def __init__(self, scratch: str | None = None) -> None:
-        """Collect in unnamed files below ``scratch``, or where the system keeps temporary files."""
+        """Use temporary files in ``scratch``, or in the system's temporary directory."""
         self._scratch = scratch
         self._members: dict[str, tuple[Member, BinaryIO]] = {}
-        # Owned: closed by ``close``.
         self._shared: BinaryIO = tempfile.TemporaryFile(dir=scratch)  # noqa: SIM115 -- owned, and closed by close()
         self._own: list[BinaryIO] = []
 
     def add(self, name: str, data: bytes) -> None:
-        """Add a file that is at hand."""
+        """Add a file from memory."""
         start = self._shared.tell()
         writer = MemberWriter(self._shared)
         writer.write(data)
@@ -92,12 +90,12 @@ class Archive:
 
     @contextmanager
     def adding(self, name: str) -> Iterator[MemberWriter]:
-        """Add a file as it is written; several may be written at once."""
-        own: BinaryIO = tempfile.TemporaryFile(dir=self._scratch)  # noqa: SIM115 -- read by ``assemble``
-        self._own.append(own)
-        writer = MemberWriter(own)
+        """Yield a writer for a new file. Several writers can be open at once."""
+        member_spool: BinaryIO = tempfile.TemporaryFile(dir=self._scratch)  # noqa: SIM115 -- read by ``assemble``
+        self._own.append(member_spool)
+        writer = MemberWriter(member_spool)
         yield writer
-        self._keep(writer.finish(name, 0), own)
+        self._keep(writer.finish(name, 0), member_spool)
 
     def copy(self, name: str, stream: IO[bytes]) -> None:
         """Add a file from a stream."""
@@ -105,10 +103,10 @@ class Archive:
             while chunk := stream.read(_CHUNK):
                 writer.write(chunk)
 
-    def _keep(self, member: Member, aside: BinaryIO) -> None:
+    def _keep(self, member: Member, spool: BinaryIO) -> None:
         if member.name in self._members:
             raise ValueError(f"{member.name} was added twice.")
-        self._members[member.name] = member, aside
+        self._members[member.name] = member, spool
 
     @property
     def hashes(self) -> dict[str, str]:
@@ -126,23 +124,23 @@ class Archive:
         writer = _Counting(out)
         central = []
         for name in sorted(self._members):
-            member, aside = self._members[name]
+            member, spool = self._members[name]
             central.append((member, writer.size))
             writer.write(_local_header(member))
-            aside.seek(member.start)
-            _copy(aside, writer, member.packed)
-        begins = writer.size
+            spool.seek(member.start)
+            _copy(spool, writer, member.packed)
+        directory_offset = writer.size
         for member, offset in central:
             writer.write(_central_header(member, offset))
-        writer.write(_end(len(central), begins, writer.size - begins))
+        writer.write(_end(len(central), directory_offset, writer.size - directory_offset))
         return writer.sha256.hexdigest(), writer.size
 
     def close(self) -> None:
-        """Give up what lies aside."""
-        for aside in (self._shared, *self._own):
-            # On a full disk what was not written yet cannot be; it is given up all the same.
+        """Discard the temporary files."""
+        for spool in (self._shared, *self._own):
+            # Flushing fails on a full disk, but the file is being discarded anyway.
             with suppress(OSError):
-                aside.close()
+                spool.close()
 
 
 class _Counting:
@@ -161,7 +159,7 @@ def _copy(source: BinaryIO, out: _Counting, length: int) -> None:
     while length:
         data = source.read(min(_CHUNK, length))
         if not data:
-            raise OSError("What lay aside of a pack was cut short: the disk is full.")
+            raise OSError("A temporary pack file was truncated because the disk is full.")
         out.write(data)
         length -= len(data)
 
@@ -192,14 +190,14 @@ def _central_header(member: Member, offset: int) -> bytes:
     return header + name + extra
 
 
-def _end(number: int, begins: int, length: int) -> bytes:
+def _end(number: int, directory_offset: int, length: int) -> bytes:
     last = _END.pack(
         0x06054B50, 0, 0, min(number, _MOST_16), min(number, _MOST_16), min(length, _MOST_32),
-        min(begins, _MOST_32), 0,
+        min(directory_offset, _MOST_32), 0,
     )  # fmt: skip
-    if number < _MOST_16 and begins < _MOST_32 and length < _MOST_32:
+    if number < _MOST_16 and directory_offset < _MOST_32 and length < _MOST_32:
         return last
-    whole = _END_64.pack(
-        0x06064B50, 44, _MADE_BY_UNIX, _ZIP64, 0, 0, number, number, length, begins
+    zip64_record = _END_64.pack(
+        0x06064B50, 44, _MADE_BY_UNIX, _ZIP64, 0, 0, number, number, length, directory_offset
     )
-    return whole + _LOCATOR.pack(0x07064B50, 0, begins + length, 1) + last
+    return zip64_record + _LOCATOR.pack(0x07064B50, 0, directory_offset + length, 1) + last

@@ -1,1 +1,1 @@
-"""The same events in the formats of other tools. Plain dicts; the tools' own validators are in the tests."""
+"""Standard output formats for other tools. The tests validate them with those tools' validators."""

@@ -8,23 +8,23 @@ from assurance.packs.recorded_change import RecordedChange
 from assurance.rules import approved_first
 
 _CLAIMS: Final = (
-    (approved_first.CHECK.name, "Every approval rule was met before the deployment began."),
+    (approved_first.CHECK.name, "All approval rules were met before deployment started."),
     (
         "nobody-approved-their-own",
-        "Nobody who signed had asked for the change or sealed its release.",
+        "No approver was the requester or the release creator.",
     ),
 )
 
 
 def declarations(changes: Sequence[RecordedChange], *, seed: str, at: str) -> dict[str, Any]:
-    """Return the document.
+    """Build the CycloneDX document.
 
     Args:
-        changes: the samples, as their entries tell them.
-        seed: what the serial number is derived from, so that the same pack has the same.
-        at: the checkpoint's time, as entries write times.
+        changes: The sampled changes.
+        seed: Determines the serial number, so that rebuilding gives the same document.
+        at: The document's timestamp, in the format of log entries.
     """
-    claims, evidence, marks = [], [], []
+    claims, evidence, conformances = [], [], []
     for change in changes:
         evidence.append(_evidence(change))
         for name, predicate in _CLAIMS:
@@ -33,7 +33,7 @@ def declarations(changes: Sequence[RecordedChange], *, seed: str, at: str) -> di
                 continue
             reference = f"claim-{change.label}-{name}"
             claims.append(_claim(reference, change, predicate, holds=holds))
-            marks.append(_mark(reference, change, holds=holds))
+            conformances.append(_mark(reference, change, holds=holds))
     return {
         "bomFormat": "CycloneDX",
         "specVersion": "1.6",
@@ -46,10 +46,10 @@ def declarations(changes: Sequence[RecordedChange], *, seed: str, at: str) -> di
             ],
             "attestations": [
                 {
-                    "summary": "What the audit log says about the sampled changes.",
+                    "summary": "Audit log findings for the sampled changes.",
                     "assessor": "gatehouse",
-                    "map": [{"requirement": "change-management", "claims": [each], "conformance": mark}
-                            for each, mark in marks],
+                    "map": [{"requirement": "change-management", "claims": [claim_ref], "conformance": conformance}
+                            for claim_ref, conformance in conformances],
                 }
             ],
             "claims": claims,
@@ -93,26 +93,28 @@ def _claim(
     reference: str, change: RecordedChange, predicate: str, *, holds: bool
 ) -> dict[str, Any]:
     claim = {"bom-ref": reference, "target": f"release-{change.label}", "predicate": predicate}
-    where = f"evidence-{change.label}"
-    return {**claim, "evidence" if holds else "counterEvidence": [where]}
+    evidence_ref = f"evidence-{change.label}"
+    return {**claim, "evidence" if holds else "counterEvidence": [evidence_ref]}
 
 
 def _mark(reference: str, change: RecordedChange, *, holds: bool) -> tuple[str, dict[str, Any]]:
-    why = f"The entries of {change.label} {'say so' if holds else 'say otherwise'}, in their order."
-    return reference, {"score": 1 if holds else 0, "rationale": why}
+    rationale = (
+        f"The audit events of {change.label} {'support' if holds else 'contradict'} this claim."
+    )
+    return reference, {"score": 1 if holds else 0, "rationale": rationale}
 
 
 def _standard() -> dict[str, Any]:
     return {
         "bom-ref": "standard",
-        "name": "Change management of this portal",
+        "name": "Gatehouse change management",
         "version": "1",
         "owner": "Gatehouse",
         "requirements": [
             {
                 "bom-ref": "change-management",
                 "identifier": "change-management",
-                "title": "Changes are approved by somebody else before they are carried out.",
+                "title": "Changes are independently approved before deployment.",
             }
         ],
     }

@@ -1,7 +1,7 @@
-"""Signed in-toto statements about approvals: who agreed to what, bound to the release's digest.
+"""Approvals as signed in-toto statements, bound to the release's digest.
 
-The subject is the release's content, the predicate our own (docs/evidence-packs.md describes it). Each
-statement is in a DSSE envelope that the key for packs signs.
+The subject is the release content, and the predicate type is specific to Gatehouse. Each statement
+is wrapped in a DSSE envelope signed with the pack key.
 """
 
 import base64
@@ -20,12 +20,12 @@ _DECISIONS: Final = {"releases.approved": "approved", "releases.rejected": "reje
 
 
 def statement_of(sealed: Sealed, subject: tuple[str, str], origin: str) -> dict[str, Any]:
-    """Return the statement of a signature.
+    """Build the in-toto statement for an approval or rejection.
 
     Args:
-        sealed: an entry of the type ``releases.approved`` or ``releases.rejected``.
-        subject: the release's name, and its content digest (``sha256:…``).
-        origin: the log's name.
+        sealed: A ``releases.approved`` or ``releases.rejected`` entry.
+        subject: The release's name and content digest (``sha256:…``).
+        origin: The log's name.
     """
     body = sealed.body
     data = body.get("data") or {}
@@ -53,7 +53,7 @@ def statement_of(sealed: Sealed, subject: tuple[str, str], origin: str) -> dict[
 
 
 def is_signature(sealed: Sealed) -> bool:
-    """Whether the entry is somebody's yes or no, and says to what."""
+    """Return whether the entry is an approval or rejection of a labeled change request."""
     label = part_of(sealed.body, "object").get("label")
     return sealed.body["type"] in _DECISIONS and isinstance(label, str)
 

@@ -1,7 +1,7 @@
-"""OSCAL 1.2.1 assessment results: what the pack's own counts found, without a claim beyond them.
+"""The pack's reconciliation results as OSCAL 1.2.1 assessment results.
 
-There is no assessment plan; ``import-ap`` points to a resource that says so. Identifiers are derived from
-the checkpoint, so that the same pack is the same document.
+There is no assessment plan, so ``import-ap`` points to a placeholder resource. Identifiers are
+derived from the checkpoint, which makes the document reproducible.
 """
 
 from collections.abc import Sequence
@@ -12,13 +12,13 @@ from assurance.packs.formats.identity import same_uuid
 
 VERSION: Final = "1.2.1"
 _NO_PLAN: Final = (
-    "There is no assessment plan: these results come from the portal's audit log alone."
+    "There is no assessment plan. These results come only from the Gatehouse audit log."
 )
 
 
 @dataclass(frozen=True)
 class Finding:
-    """One comparison of the statement of completeness; ``control`` is of NIST SP 800-53."""
+    """One reconciliation result. ``control`` is a NIST SP 800-53 control ID."""
 
     check: str
     expected: int
@@ -27,21 +27,18 @@ class Finding:
 
     @property
     def holds(self) -> bool:
-        """Whether both sides say the same."""
         return self.expected == self.actual
 
 
 @dataclass(frozen=True)
 class Results:
-    """What the document is made of.
+    """The inputs of the OSCAL document.
 
     Attributes:
-        seed: what its identifiers are derived from.
-        at: the time of the snapshot, as entries write times.
-        since: beginning of the period.
-        title: of the pack.
-        findings: the comparisons.
-        files: path and SHA-256 of what they rest on.
+        seed: Determines the identifiers.
+        at: The document's timestamp, in the format of log entries.
+        since: The start of the period.
+        files: The path and SHA-256 of each supporting file.
     """
 
     seed: str
@@ -53,45 +50,46 @@ class Results:
 
 
 def assessment_results(results: Results) -> dict[str, Any]:
-    """Return the document."""
 
-    def made(name: str) -> str:
+    def make_uuid(name: str) -> str:
         return same_uuid(results.seed, f"oscal {name}")
 
     controls = sorted({finding.control for finding in results.findings})
     return {
         "assessment-results": {
-            "uuid": made("document"),
+            "uuid": make_uuid("document"),
             "metadata": {
                 "title": results.title,
                 "last-modified": results.at,
                 "version": "1",
                 "oscal-version": VERSION,
             },
-            "import-ap": {"href": f"#{made('plan')}"},
+            "import-ap": {"href": f"#{make_uuid('plan')}"},
             "results": [
                 {
-                    "uuid": made("result"),
+                    "uuid": make_uuid("result"),
                     "title": results.title,
-                    "description": "Counts of the portal's tables against its audit log.",
+                    "description": "Reconciliation of the Gatehouse database with its audit log.",
                     "start": results.since,
                     "end": results.at,
                     "reviewed-controls": {
                         "control-selections": [
-                            {"include-controls": [{"control-id": each} for each in controls]}
+                            {"include-controls": [{"control-id": control} for control in controls]}
                         ]
                     },
                     "observations": [
-                        _observation(finding, made(f"observation {n}"), results.at)
+                        _observation(finding, make_uuid(f"observation {n}"), results.at)
                         for n, finding in enumerate(results.findings)
                     ],
-                    "findings": [_finding(control, results.findings, made) for control in controls],
+                    "findings": [
+                        _finding(control, results.findings, make_uuid) for control in controls
+                    ],
                 }
             ],
             "back-matter": {
                 "resources": [
-                    {"uuid": made("plan"), "title": "No plan", "description": _NO_PLAN},
-                    *(_resource(path, digest, made(path)) for path, digest in results.files),
+                    {"uuid": make_uuid("plan"), "title": "No plan", "description": _NO_PLAN},
+                    *(_resource(path, digest, make_uuid(path)) for path, digest in results.files),
                 ]
             },
         }
@@ -108,27 +106,27 @@ def _observation(finding: Finding, identifier: str, at: str) -> dict[str, Any]:
     }
 
 
-def _finding(control: str, findings: Sequence[Finding], made: Any) -> dict[str, Any]:
-    related = [(n, each) for n, each in enumerate(findings) if each.control == control]
-    holds = all(each.holds for _, each in related)
+def _finding(control: str, findings: Sequence[Finding], make_uuid: Any) -> dict[str, Any]:
+    related = [(n, finding) for n, finding in enumerate(findings) if finding.control == control]
+    holds = all(finding.holds for _, finding in related)
     return {
-        "uuid": made(f"finding {control}"),
+        "uuid": make_uuid(f"finding {control}"),
         "title": f"Records for {control.upper()}",
         "description": (
-            "The records that are counted agree. Whether the control is effective is for an assessor to say."
+            "The record counts match. An assessor must determine whether the control is effective."
             if holds
-            else "Some records do not agree; see the observations."
+            else "Some record counts do not match. See the observations."
         ),
         "target": {
             "type": "objective-id",
             "target-id": f"{control}_obj",
             "status": {
                 "state": "satisfied" if holds else "not-satisfied",
-                "remarks": "Of the comparison of records only.",
+                "remarks": "Based only on the reconciliation of records.",
             },
         },
         "related-observations": [
-            {"observation-uuid": made(f"observation {n}")} for n, _ in related
+            {"observation-uuid": make_uuid(f"observation {n}")} for n, _ in related
         ],
     }
 

@@ -1,4 +1,4 @@
-"""The lists in evidence packs, by the app whose tables they are drawn from."""
+"""The CSV lists in evidence packs, grouped by the app whose tables they query."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -16,5 +16,5 @@ SOURCES: Final[Sequence[PopulationSource]] = (
 
 
 def meanings() -> dict[str, str]:
-    """Return what columns mean, by name: those of every app."""
+    """Return the column descriptions of all lists, by column name."""
     return {name: meaning for source in SOURCES for name, meaning in source.columns.items()}

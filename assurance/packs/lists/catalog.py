@@ -1,4 +1,4 @@
-"""The list of who had which role in evidence packs; see assurance.packs.population."""
+"""The list of role assignments in evidence packs."""
 
 from typing import Final
 
@@ -29,15 +29,18 @@ ORDER BY m.id
 """
 
 _COLUMNS: Final = {
-    "ended_at": "When it was taken away or ran out (UTC); empty while it holds",
-    "expires_at": "When it ends by itself (UTC); empty when it does not",
-    "given_at": "When it was given (UTC)",
-    "given_by": "Who gave it, by pseudonym; the portal gives that of a deputy when the absence begins",
-    "member": "Who holds it: a pseudonym, or team/ and the team's name",
-    "member_name": "Their name, as the portal knows it today",
-    "membership": "Key of the membership",
-    "only_environments": "Environments it is limited to; empty for all of the project",
-    "permissions": "What the role allows, as it stands today",
+    "ended_at": "Time the role was removed or expired (UTC); empty while it is active",
+    "expires_at": "Expiry time (UTC); empty if it does not expire",
+    "given_at": "Time the role was assigned (UTC)",
+    "given_by": (
+        "Pseudonym of the assigning user; Gatehouse assigns a delegate's role when the absence "
+        "starts"
+    ),
+    "member": "Pseudonym of the member, or team/ followed by the team's slug",
+    "member_name": "Current name of the member",
+    "membership": "ID of the membership",
+    "only_environments": "Environments that the role is limited to; empty for the whole project",
+    "permissions": "Current permissions of the role",
     "role": "Name of the role",
 }
 
@@ -46,15 +49,15 @@ SOURCE: Final = PopulationSource(
     populations=(
         Population(
             name="memberships",
-            title="Roles that were in force at some time in the period",
+            title="Role assignments active during the period",
             source=("catalog_membership", "catalog_role"),
             sql=_MEMBERSHIPS,
         ),
     ),
     reconciliations=(
         Reconciliation(
-            check="Roles: given in the log, and in the table",
-            # Whoever creates a project is its first administrator, without a further event.
+            check="Role assignments: audit log vs. database",
+            # A project's creator becomes its first administrator without a separate event.
             expected="""SELECT count(*) FROM audit_event
                 WHERE (type = 'catalog.membership_given' OR (type = 'catalog.project_created'
                     AND facts #>> '{data,first_role}' IS NOT NULL))

@@ -1,4 +1,4 @@
-"""The list of deployments in evidence packs; see assurance.packs.population."""
+"""The deployment lists in evidence packs."""
 
 from typing import Final
 
@@ -27,10 +27,10 @@ granted AS (
     GROUP BY c.number
 )
 """
-_STILL_OPEN: Final = ", ".join(f"'{each}'" for each in sorted(OPEN))
+_STILL_OPEN: Final = ", ".join(f"'{state}'" for state in sorted(OPEN))
 _ENDED_UNDONE: Final = "'rejected', 'expired', 'withdrawn', 'superseded'"
 
-# One that went elsewhere than its change says so.
+# Show the actual environment if it differs from that of the change request.
 _WHERE: Final = "CASE WHEN en.id = c.environment_id THEN c.environment ELSE en.name END"
 
 _DEPLOYMENTS: Final = f"""
@@ -72,15 +72,15 @@ ORDER BY c.number
 """
 
 _COLUMNS: Final = {
-    "approved_before": "Y when every approval rule was met, and still stood, as the work began",
-    "deployment": "Key of the attempt",
-    "executor": f"How the environment is reached today: {', '.join(known_executors())}",
-    "finished_at": "When the attempt ended (UTC)",
-    "may_still_be_deployed": "Y while it may still be carried out, N when it ended otherwise",
-    "not_before": "Before when it must not be carried out (UTC)",
-    "reason": "Why it failed or ended without a result",
-    "started_at": "When the work began (UTC)",
-    "state_since": "Since when it stands so (UTC)",
+    "approved_before": "Y if all approval rules were met when the deployment started",
+    "deployment": "ID of the deployment",
+    "executor": f"Current executor of the environment: {', '.join(known_executors())}",
+    "finished_at": "Time the deployment finished (UTC)",
+    "may_still_be_deployed": "Y if the change can still be deployed, N if it is closed",
+    "not_before": "Earliest permitted deployment time (UTC)",
+    "reason": "Reason for a failed or errored deployment",
+    "started_at": "Time the deployment started (UTC)",
+    "state_since": "Time of the last state change (UTC)",
 }
 
 SOURCE: Final = PopulationSource(
@@ -88,34 +88,34 @@ SOURCE: Final = PopulationSource(
     populations=(
         Population(
             name="deployments",
-            title="Attempts to carry these change requests out",
+            title="Deployments of these change requests",
             source=("deployments_deployment", "audit_event", "audit_leaf"),
             sql=_DEPLOYMENTS,
         ),
         Population(
             name="deployments_without_approval",
-            title="Deployments that began before every approval rule was met: there must be none",
+            title="Deployments started before all approval rules were met (must be empty)",
             source=("deployments_deployment", "releases_changerequest", "audit_event"),
             sql=_WITHOUT_APPROVAL,
         ),
         Population(
             name="approvals_without_deployment",
-            title="Changes whose approval rules were all met, and that were not carried out",
+            title="Approved changes that were not deployed",
             source=("releases_changerequest", "deployments_deployment", "audit_event"),
             sql=_WITHOUT_DEPLOYMENT,
-            columns={"expires_at": "Until when it may be carried out (UTC)"},
+            columns={"expires_at": "Latest permitted deployment time (UTC)"},
         ),
     ),
     reconciliations=(
         Reconciliation(
-            check="Deployments of the listed change requests: begun in the log, and in the table",
+            check="Deployments of the listed change requests: audit log vs. database",
             expected=f"""WITH {CHOSEN} SELECT count(*) FROM chosen c
                 JOIN audit_event e ON e.stream = c.stream WHERE e.type = 'deployments.started'""",
             actual=f"""WITH {CHOSEN} SELECT count(*) FROM chosen c
                 JOIN deployments_deployment d ON d.change_request_id = c.number""",
         ),
         Reconciliation(
-            check="Deployments before every approval rule was met: none",
+            check="Deployments started before all approval rules were met: none expected",
             expected="SELECT 0",
             actual=f"""WITH {CHOSEN}, {_STARTED}
                 SELECT count(*) FROM chosen c
@@ -124,7 +124,7 @@ SOURCE: Final = PopulationSource(
                 WHERE NOT coalesce(s.approved, false)""",
         ),
         Reconciliation(
-            check="Change requests that count as deployed: all, and those with a deployment that succeeded",
+            check="Deployed change requests: total vs. those with a successful deployment",
             expected=f"""WITH {CHOSEN} SELECT count(*) FROM chosen c
                 JOIN releases_changerequest cr ON cr.number = c.number WHERE cr.deployed_at IS NOT NULL""",
             actual=f"""WITH {CHOSEN} SELECT count(*) FROM chosen c
@@ -133,8 +133,10 @@ SOURCE: Final = PopulationSource(
                     WHERE d.change_request_id = c.number AND d.state = 'succeeded')""",
         ),
         Reconciliation(
-            check="Approved changes without a deployment: all, and those that may still be carried out or "
-            "ended otherwise",
+            check=(
+                "Approved changes without a deployment: total vs. those still open or closed "
+                "without deploying"
+            ),
             expected=f"""WITH {CHOSEN}, {_GRANTED} SELECT count(*) FROM granted""",
             actual=f"""WITH {CHOSEN}, {_GRANTED} SELECT count(*) FROM granted g
                 JOIN releases_changerequest cr ON cr.number = g.number

@@ -1,4 +1,4 @@
-"""The lists that the log itself fills, whatever the apps above it are."""
+"""The evidence pack lists that come from the audit log alone."""
 
 from typing import Final
 
@@ -8,10 +8,10 @@ PERIOD: Final = """
     e.recorded_at >= coalesce(%(since)s::timestamptz, '-infinity')
     AND e.recorded_at < coalesce(%(until)s::timestamptz, 'infinity')
 """
-"""Of an event ``e``."""
+"""SQL condition that limits the event ``e`` to the period."""
 
 SEALED: Final = "CASE WHEN l.idx < %(size)s THEN l.idx END"
-"""The index of a leaf ``l``, if the pack's checkpoint covers it."""
+"""SQL for the index of the leaf ``l``, or NULL if the pack's checkpoint does not cover it."""
 
 _REFUSED: Final = f"""
 SELECT e.recorded_at AS at, e.type, e.facts ->> 'outcome' AS outcome, e.actor,
@@ -27,33 +27,33 @@ ORDER BY e.id
 """
 
 _COLUMNS: Final = {
-    "actor": "Who did it, by pseudonym: usr_… is a person or a service account",
+    "actor": "Pseudonym of the actor; usr_… is a user or a service account",
     "actor_kind": "person, service or system",
-    "actor_name": "Their name, as far as it may be shown and is not erased",
-    "actual": "What was found: the tables' side of a comparison, or the cases of what must not be",
-    "at": "When it happened (UTC), as the database stamped it",
-    "channel": "Through what it came: pages, API, command or worker",
-    "check": "What was counted twice",
-    "column": "Name in the first line of that file",
-    "db_user": "Role of the database in whose name the entry was written",
-    "event": "Id of the entry in the log that tells of it",
-    "expected": "What it must be: the log's side of the comparison",
+    "actor_name": "Name of the actor, unless withheld or erased",
+    "actual": "Actual count: rows in the database, or the number of violations",
+    "at": "Time of the event according to the database (UTC)",
+    "channel": "Source of the action: web UI, API, command or worker",
+    "check": "Name of the reconciliation check",
+    "column": "Column name in the file's header",
+    "db_user": "Database role that wrote the entry",
+    "event": "ID of the corresponding audit event",
+    "expected": "Expected count, according to the audit log",
     "file": "Path in this pack",
-    "leaf_hash": "SHA-256 of a zero byte and the entry: its leaf in the log's tree",
-    "leaf_index": "Place of that entry in the log; empty when the pack's checkpoint does not cover it yet",
-    "meaning": "What stands in it",
-    "number": "Number of the entry in its stream: 1, 2, 3 … without a gap",
-    "object": "What it was done to, by its label",
-    "object_id": "Key of what it was done to",
-    "object_type": "Kind of what it was done to",
-    "outcome": "success, failure, denied (refused) or error (ended without a result)",
-    "place": "Of the column, from the left",
-    "project": "Slug of the project; empty for what belongs to none",
+    "leaf_hash": "SHA-256 of a zero byte followed by the entry: its Merkle tree leaf",
+    "leaf_index": "Index of the entry in the log; empty if the pack's checkpoint does not cover it",
+    "meaning": "Description of the column",
+    "number": "Sequence number of the entry in its stream, from 1 without gaps",
+    "object": "Label of the affected object",
+    "object_id": "Key of the affected object",
+    "object_type": "Type of the affected object",
+    "outcome": "success, failure, denied or error (outcome unknown)",
+    "place": "Position of the column, from the left",
+    "project": "Project slug; empty if the record has no project",
     "result": "equal or different",
-    "sentence": "The entry in words",
-    "stream": "The thing whose history the entry continues, such as change-request/12",
-    "type": "Kind of the event",
-    "why": "Why it failed or was refused, as it was said then",
+    "sentence": "Description of the event",
+    "stream": "Event stream of the affected object, such as change-request/12",
+    "type": "Event type",
+    "why": "Recorded reason for the failure or denial",
 }
 
 SOURCE: Final = PopulationSource(
@@ -61,19 +61,19 @@ SOURCE: Final = PopulationSource(
     populations=(
         Population(
             name="failed_or_denied",
-            title="What failed, was denied, or ended without a result",
+            title="Failed, denied and errored actions",
             source=("audit_event",),
             sql=_REFUSED,
         ),
     ),
     reconciliations=(
         Reconciliation(
-            check="Events of every stream, by its counter and counted",
+            check="Events: stream counters vs. stored events",
             expected="SELECT coalesce(sum(last_seq), 0) FROM audit_stream",
             actual="SELECT count(*) FROM audit_event",
         ),
         Reconciliation(
-            check="Leaves under the checkpoint, by its size and counted",
+            check="Leaves: checkpoint size vs. stored leaves",
             expected="SELECT %(size)s::bigint",
             actual="SELECT count(*) FROM audit_leaf WHERE idx < %(size)s",
         ),

@@ -1,4 +1,4 @@
-"""What was done to models without the portal, as a list in evidence packs; see assurance.packs.population."""
+"""The evidence pack list of model registry changes made outside Gatehouse."""
 
 from typing import Final
 
@@ -33,29 +33,29 @@ ORDER BY f.id
 
 SOURCE: Final = PopulationSource(
     columns={
-        "finding": "Key of the finding",
-        "found_at": "When it was found (UTC)",
+        "finding": "ID of the finding",
+        "found_at": "Time the finding was detected (UTC)",
         "model": "Name of the model in its registry",
-        "model_version": "Which of its versions; empty when it is about the model",
-        "settled_at": "When somebody said what became of it (UTC); empty while it is open",
-        "settled_by": "Who did, by pseudonym",
+        "model_version": "Model version; empty if the finding concerns the whole model",
+        "settled_at": "Time the finding was resolved (UTC); empty while it is open",
+        "settled_by": "Pseudonym of the user who resolved the finding",
     },
     populations=(
         Population(
             name="model_findings",
-            title="What was done to models in their registries without the portal",
+            title="Model registry changes made outside Gatehouse",
             source=("models_registry_finding", "audit_event", "audit_leaf"),
             sql=_FINDINGS,
             columns={
-                "environment": "The environment that it touches, if it touches one",
-                "kind": "What sort of thing was seen",
-                "sentence": "What was seen, in words",
+                "environment": "Affected environment, if any",
+                "kind": "Type of finding",
+                "sentence": "Description of the finding",
             },
         ),
     ),
     reconciliations=(
         Reconciliation(
-            check="Findings about models: in the log, and in the table",
+            check="Model findings: audit log vs. database",
             expected=f"""SELECT count(*) FROM audit_event
                 WHERE type = 'models_registry.found' AND {_IN_PROJECT.format("project")}""",
             actual=f"""SELECT count(*) FROM models_registry_finding f

@@ -1,7 +1,7 @@
-"""The lists of changes, signatures, releases and evidence in evidence packs; see assurance.packs.population.
+"""The evidence pack lists of changes, approvals, releases and evidence.
 
-A change is in a period when something happened to it then: it was asked for, decided or carried out. A
-row without any event is listed whatever the period: it must not be there.
+A change belongs to a period if it has any event in it. A change without events should not exist, so
+it is listed in every period.
 """
 
 from typing import Final
@@ -12,7 +12,7 @@ from assurance.packs.population import Population, PopulationSource, Reconciliat
 from assurance.rules import approved_first, own_change
 from releases.models.evidence import labels_sql
 
-# A change keeps the name that its environment had when people signed.
+# A change keeps the environment name that its approvers saw.
 CHOSEN: Final = f"""
 chosen AS MATERIALIZED (
     SELECT cr.number, 'change-request/' || cr.number AS stream, cr.environment_id, cr.release_id,
@@ -46,7 +46,7 @@ NAME: Final = (
     "coalesce(nullif({0}.full_name, ''), nullif(trim({0}.first_name || ' ' || {0}.last_name), ''),"
     " {0}.username)"
 )
-"""As ``catalog.models.User.display_name``; format it with the table's name."""
+"""SQL equivalent of ``User.display_name``. Format it with the table alias."""
 
 _CHANGE_REQUESTS: Final = f"""
 WITH {CHOSEN},
@@ -254,86 +254,89 @@ UNION ALL SELECT number, 'environment/' || environment_id, false FROM chosen
 _IN_PROJECT: Final = "(%(project)s::text IS NULL OR {} = %(project)s)"
 
 _COLUMNS: Final = {
-    "about": "What the report is about, by the stream of its history",
-    "access_review": "Key of the review",
-    "added_at": "When it was added (UTC)",
-    "added_by": "Who added it, by pseudonym",
-    "approval": "Key of the signature",
-    "approval_before_deployment": "Y when every approval rule was met before the work began, N when not; "
-    "empty when it did not begin",
-    "approvals_given": "Yes-signatures that still stand",
-    "approvals_required": "Signatures that the rules of the policy ask for together",
-    "approved_by": "Who gave those that stand, by pseudonym",
-    "approver_is_requester": "Y when one of them had asked for the change: must not be",
-    "approver_is_sealer": "Y when one of them had sealed the release: must not be",
+    "about": "Event stream of the release or artifact version that the evidence is for",
+    "access_review": "ID of the access review",
+    "added_at": "Time the evidence was added (UTC)",
+    "added_by": "Pseudonym of the uploader",
+    "approval": "ID of the approval",
+    "approval_before_deployment": (
+        "Y if all approval rules were met before deployment started, otherwise N; empty if it "
+        "never started"
+    ),
+    "approvals_given": "Number of valid approvals",
+    "approvals_required": "Total number of approvals that the policy requires",
+    "approved_by": "Pseudonyms of the users with valid approvals",
+    "approver_is_requester": "Y if an approver also requested the change (a violation)",
+    "approver_is_sealer": "Y if an approver also created the release (a violation)",
     "artifact": "Name of the artifact",
-    "authors": "How many authors of it are known; who they are, the portal compares and a pack does not tell",
+    "authors": "Number of known authors; packs do not include their identities",
     "baselines": "Name, version and digest of each baseline policy that also applied",
-    "build_url": "Where it was built",
-    "change_request": "Its label",
-    "compensated": "Y when they said what is done instead; the log's entry has the words",
-    "combinations": "Combinations of rights that the reviewer was shown as worth a look",
-    "commit": "Commit that it was built from",
-    "content_digest": "SHA-256 over all that is in the release: what the signatures are bound to",
+    "build_url": "URL of the build",
+    "change_request": "Change request number, such as CR-12",
+    "compensated": "Y if a compensating control was given; its text is in the audit log",
+    "combinations": "Number of separation-of-duties conflicts shown to the reviewer",
+    "commit": "Source commit",
+    "content_digest": "SHA-256 of the release content, to which approvals are bound",
     "decision": "approved or rejected",
-    "deployed_at": "When it was carried out and verified (UTC); empty when it was not",
-    "deployment_started_at": "When the work first began (UTC)",
-    "digest": "Digest by which it is identified",
-    "due_at": "Until when it was to be done (UTC)",
-    "environment": "Where it was to go; of a change, by the name that it had then",
-    "events": "Entries in its history",
-    "ended_at": "When somebody ended it before its time (UTC)",
-    "evidence": "Key of the report",
-    "expires_at": "When it runs out by itself (UTC)",
-    "first_approved_at": "When the first signature that stands was given (UTC)",
-    "first_leaf": "Place of its first entry in the log",
+    "deployed_at": "Time the change was deployed and verified (UTC); empty if it was not",
+    "deployment_started_at": "Time the first deployment started (UTC)",
+    "digest": "Content digest",
+    "due_at": "Due date (UTC)",
+    "environment": "Target environment; for a change, its name at the time",
+    "events": "Number of audit events",
+    "ended_at": "Time the waiver was ended early (UTC)",
+    "evidence": "ID of the evidence",
+    "expires_at": "Expiry time (UTC)",
+    "first_approved_at": "Time of the first valid approval (UTC)",
+    "first_leaf": "Log index of the first entry",
     "gate": "Name of the gate",
-    "gates_waived": "Gates that did not pass and were waived by somebody",
-    "items": "How many artifact versions are in it",
-    "kept": "Rights that the review confirmed",
-    "kind": "What sort of change it is: promotion, rollback or emergency",
-    "last_approved_at": "When the last signature that stands was given (UTC)",
-    "last_leaf": "Place of its last entry in the log that the pack's checkpoint covers",
-    "opened_at": "When it was begun (UTC)",
-    "owner": "Who had to do it, by pseudonym",
-    "parser_version": "Version of the program that read the report",
-    "person": "Who signed, by pseudonym",
-    "policy": "Policy under which it was judged",
-    "policy_digest": "SHA-256 of that version of the policy",
-    "policy_version": "Its version",
-    "printed_name": "Name of who signed, as it was then",
-    "registered_at": "When it was registered (UTC)",
-    "registered_by": "Who registered it, by pseudonym",
+    "gates_waived": "Number of gates that were waived",
+    "items": "Number of artifact versions in the release",
+    "kept": "Number of access grants kept",
+    "kind": "Type of change: promotion, rollback or emergency",
+    "last_approved_at": "Time of the last valid approval (UTC)",
+    "last_leaf": "Log index of the last entry that the pack's checkpoint covers",
+    "opened_at": "Time the review started (UTC)",
+    "owner": "Pseudonym of the review owner",
+    "parser_version": "Version of the report parser",
+    "person": "Pseudonym of the approver",
+    "policy": "Policy that applied to the change",
+    "policy_digest": "SHA-256 of the policy version",
+    "policy_version": "Version of the policy",
+    "printed_name": "Name of the approver at the time",
+    "registered_at": "Time of registration (UTC)",
+    "registered_by": "Pseudonym of the registering account",
     "release": "Version of the release",
-    "repository": "Where its source lies",
-    "requested_at": "When it was asked for (UTC)",
-    "requested_by": "Who asked, by pseudonym",
-    "requested_by_name": "Their name, as the portal knows it today",
-    "revoked": "Rights that the review took away",
-    "risk_tier": "How much harm the project can do, as its owners say",
-    "roles": "Roles in which they signed",
-    "rules_met_at": "When every approval rule was last met (UTC)",
-    "sealed_at": "When the release was closed (UTC): nothing in it changes after that",
-    "sealed_by": "Who closed the release, by pseudonym",
-    "sealed_by_name": "Their name, as the portal knows it today",
-    "sha256": "SHA-256 of the report's bytes",
-    "signed_at": "When its owner signed it (UTC); empty while it is open",
-    "size": "Bytes",
+    "repository": "Source repository",
+    "requested_at": "Time of the request (UTC)",
+    "requested_by": "Pseudonym of the requester",
+    "requested_by_name": "Current name of the requester",
+    "revoked": "Number of access grants revoked",
+    "risk_tier": "Risk tier of the project, as set by its owners",
+    "roles": "Roles of the approver",
+    "rules_met_at": "Time all approval rules were last met (UTC)",
+    "sealed_at": "Time the release was created (UTC); releases are immutable",
+    "sealed_by": "Pseudonym of the release creator",
+    "sealed_by_name": "Current name of the release creator",
+    "sha256": "SHA-256 of the report file",
+    "signed_at": "Time the owner signed the review (UTC); empty while it is open",
+    "size": "Size in bytes",
     "standard_change": "Y when the policy classified it as a standard change, which needs no approval",
-    "state": "How it stands",
-    "statement_digest": "SHA-256 of what was signed: release, environment, target, policy, gates and kind",
-    "summary": "What the report says, in a sentence",
-    "tier": "What sort of environment it was when the checkpoint was signed",
-    "unsealed_events": "Entries that the pack's checkpoint does not cover: until the next one they are the "
-    "portal's word",
-    "uri": "Where it lies",
-    "valid_until": "Until when the report counts (UTC)",
+    "state": "Current state",
+    "statement_digest": "SHA-256 of the approval statement: release, environment, target, policy, gates and kind",
+    "summary": "Summary of the report",
+    "tier": "Tier of the environment when the checkpoint was signed",
+    "unsealed_events": (
+        "Number of entries that the pack's checkpoint does not cover, so the pack cannot prove them"
+    ),
+    "uri": "Location of the artifact",
+    "valid_until": "Time the evidence expires (UTC)",
     "version": "Version of the artifact",
-    "void_reason": "What changed, so that it no longer counts",
-    "waived_at": "When it was waived (UTC)",
-    "waived_by": "Who accepted it, by pseudonym",
-    "waiver": "Key of the waiver",
-    "voided_at": "Since when the signature no longer counts (UTC); empty when it does",
+    "void_reason": "Reason the approval was invalidated",
+    "waived_at": "Time of the waiver (UTC)",
+    "waived_by": "Pseudonym of the user who granted the waiver",
+    "waiver": "ID of the waiver",
+    "voided_at": "Time the approval was invalidated (UTC); empty while it is valid",
 }
 
 SOURCE: Final = PopulationSource(
@@ -341,63 +344,66 @@ SOURCE: Final = PopulationSource(
     populations=(
         Population(
             name="change_requests",
-            title="Change requests to which something happened in the period",
+            title="Change requests with activity in the period",
             source=("releases_changerequest", "releases_approval", "audit_event", "audit_leaf"),
             sql=_CHANGE_REQUESTS,
         ),
         Population(
             name="approvals",
-            title="Signatures, yes and no, under these change requests",
+            title="Approvals and rejections of these change requests",
             source=("releases_approval", "audit_event", "audit_leaf"),
             sql=_APPROVALS,
-            columns={"meaning": "What the signature means (21 CFR 11.50): approval or rejection"},
+            columns={
+                "meaning": "Meaning of the electronic signature (21 CFR 11.50): approval or rejection"
+            },
         ),
         Population(
             name="releases",
-            title="Releases that these change requests put somewhere",
+            title="Releases of these change requests",
             source=("releases_release", "audit_event", "audit_leaf"),
             sql=_RELEASES,
         ),
         Population(
             name="artifact_versions",
-            title="What is in these releases, by digest",
+            title="Artifact versions in these releases",
             source=("catalog_artifactversion", "releases_releaseitem", "audit_event", "audit_leaf"),
             sql=_VERSIONS,
-            columns={
-                "kind": "What sort of thing it is: image, model, dataset, package, chart or file"
-            },
+            columns={"kind": "Type of artifact: image, model, dataset, package, chart or file"},
         ),
         Population(
             name="evidence",
-            title="Reports about these releases and what is in them",
+            title="Evidence for these releases and their artifacts",
             source=("releases_evidence", "audit_event", "audit_leaf"),
             sql=_EVIDENCE,
             columns={
-                "kind": "Format of the report",
-                "outcome": "What the report came to: pass, fail, inconclusive or error",
+                "kind": "Kind of evidence",
+                "outcome": "Result of the report: pass, fail, inconclusive or error",
             },
         ),
         Population(
             name="waivers",
-            title="Gates that were waived for these change requests",
+            title="Gate waivers for these change requests",
             source=("releases_waiver", "releases_gateresult"),
             sql=_WAIVERS,
             columns={
-                "version": "The version for which it holds in every request; empty: this request only",
-                "outcome": "What the gate answered when it was waived",
+                "version": (
+                    "Artifact version that the waiver covers in all requests; empty for this "
+                    "request only"
+                ),
+                "outcome": "Result of the gate when it was waived",
             },
         ),
         Population(
             name="access_reviews",
-            title="Reviews of who may do what, and what they decided",
+            title="Access reviews and their results",
             source=("releases_accessreview", "audit_event", "audit_leaf"),
             sql=_REVIEWS,
-            columns={"digest": "SHA-256 of the document that was signed"},
+            columns={"digest": "SHA-256 of the signed document"},
         ),
     ),
     reconciliations=(
         Reconciliation(
-            check="Change requests: submitted in the log, and in the table",
+            check="Change requests: audit log vs. database",
             expected=f"""SELECT count(*) FROM audit_event
                 WHERE type = 'releases.submitted' AND {_IN_PROJECT.format("project")}
                 AND (%(environment)s::text IS NULL OR facts #>> '{{data,environment}}' IN (
@@ -414,7 +420,7 @@ SOURCE: Final = PopulationSource(
                 AND (%(numbers)s::bigint[] IS NULL OR cr.number = ANY(%(numbers)s::bigint[]))""",
         ),
         Reconciliation(
-            check="Signatures under the listed change requests: in the log, and in the table",
+            check="Approvals and rejections of the listed change requests: audit log vs. database",
             expected=f"""WITH {CHOSEN} SELECT count(*) FROM chosen c
                 JOIN audit_event e ON e.stream = c.stream
                 WHERE e.type IN ('releases.approved', 'releases.rejected')""",
@@ -422,21 +428,21 @@ SOURCE: Final = PopulationSource(
                 JOIN releases_approval a ON a.change_request_id = c.number""",
         ),
         Reconciliation(
-            check="Releases: sealed in the log, and in the table",
+            check="Releases: audit log vs. database",
             expected=f"""SELECT count(*) FROM audit_event
                 WHERE type = 'releases.sealed' AND {_IN_PROJECT.format("project")}""",
             actual=f"""SELECT count(*) FROM releases_release r
                 JOIN catalog_project p ON p.id = r.project_id WHERE {_IN_PROJECT.format("p.slug")}""",
         ),
         Reconciliation(
-            check="Evidence: added in the log, and in the table",
+            check="Evidence: audit log vs. database",
             expected=f"""SELECT count(*) FROM audit_event
                 WHERE type = 'releases.evidence_added' AND {_IN_PROJECT.format("project")}""",
             actual=f"""SELECT count(*) FROM releases_evidence v
                 JOIN catalog_project p ON p.id = v.project_id WHERE {_IN_PROJECT.format("p.slug")}""",
         ),
         Reconciliation(
-            check="Signatures by who asked for the change or sealed the release: none",
+            check="Approvals by the requester or release creator: none expected",
             expected="SELECT 0",
             actual=f"""WITH {CHOSEN} SELECT count(*) FROM chosen c
                 JOIN releases_changerequest cr ON cr.number = c.number
