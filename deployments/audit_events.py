@@ -37,7 +37,7 @@ class DeploymentEvent(EventName):
     )
     VERIFIED = (
         "deployments.verified",
-        "{workload} reports the approved references: {images}.",
+        "{workload} was checked and references the approved version: {images}.",
         "done",
     )
     NO_ANSWER = (

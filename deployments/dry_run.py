@@ -40,11 +40,11 @@ def _ask(change_request: ChangeRequest) -> tuple[DryRunResult, str]:
             environment_id=change_request.environment_id
         )
         return DryRunResult.ACCEPTED, executor_of(target).dry_run(change_request, target)
-    except DefiniteNo as refusal:
-        return DryRunResult.REFUSED, refusal.sentence
-    except NoAnswer as silence:
-        cache.set(cache_key, silence.sentence, QUIET_SECONDS)
-        return DryRunResult.NO_ANSWER, silence.sentence
+    except DefiniteNo as rejected:
+        return DryRunResult.REFUSED, rejected.sentence
+    except NoAnswer as unavailable:
+        cache.set(cache_key, unavailable.sentence, QUIET_SECONDS)
+        return DryRunResult.NO_ANSWER, unavailable.sentence
     except Exception as error:
         log.exception("dry_run_stumbled", change_request=change_request.number)
         return DryRunResult.NO_ANSWER, f"An internal error occurred ({type(error).__name__})."

@@ -1,4 +1,4 @@
-"""Forms about targets and deployments. What the actions check is left to them."""
+"""Forms for targets, deployments and findings. The actions do most of the validation."""
 
 from collections.abc import Iterable
 from typing import Any, Final
@@ -25,28 +25,28 @@ RESTRICTED: Final = (
     '{"runAsNonRoot": true, "allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}, '
     '"seccompProfile": {"type": "RuntimeDefault"}}'
 )
-"""What the Pod Security Standard of that name asks of a container."""
+"""The security context that the "restricted" Pod Security Standard requires."""
 
 
 class DataForm(forms.Form):
-    """Which data somebody wants to know about."""
+    """Search for a dataset."""
 
     q = forms.CharField(
         required=False,
         max_length=LONGEST,
-        label="Digest or name of a data set",
+        label="Dataset name or digest",
         widget=forms.TextInput(attrs=PLAIN_TEXT),
     )
 
 
 class FindingsForm(forms.Form):
-    """Which findings to list."""
+    """Filter the list of findings."""
 
     project = forms.ModelChoiceField(
         Project.objects.none(), to_field_name="slug", required=False, empty_label="Any"
     )
     state = forms.ChoiceField(
-        required=False, choices=[("", "Still so"), ("over", "Over"), ("any", "Any")]
+        required=False, choices=[("", "Open"), ("over", "Resolved"), ("any", "Any")]
     )
 
     def __init__(self, data: Any, *, visible: "QuerySet[Project]") -> None:
@@ -56,7 +56,7 @@ class FindingsForm(forms.Form):
             field.queryset = visible.order_by("name")
 
     def among(self, findings: FindingQuerySet) -> FindingQuerySet:
-        """Return those that are asked for; none while the question makes no sense."""
+        """Return the matching findings, or none if the filter is invalid."""
         if not self.is_valid():
             return findings.none()
         project, state = self.cleaned_data["project"], self.cleaned_data["state"]
@@ -68,57 +68,62 @@ class FindingsForm(forms.Form):
 
 
 class ReasonForm(forms.Form):
-    """Why a change is asked for."""
+    """The reason for a request."""
 
     reason = forms.CharField(
-        max_length=LONGEST_REASON, label="Why", widget=forms.Textarea(attrs={"rows": 2})
+        max_length=LONGEST_REASON, label="Reason", widget=forms.Textarea(attrs={"rows": 2})
     )
 
 
 class AcceptForm(ReasonForm):
-    """Why something may be as it was found, and until when."""
+    """Accept the risk of a finding, optionally until a date."""
 
     until = MomentField(
         required=False,
-        label="Until",
-        help_text="Leave it empty: until something else runs there.",
+        label="Accept until",
+        help_text="Leave empty to accept the risk until the live state changes.",
     )
 
 
 class TargetForm(forms.Form):
-    """How an environment is reached: the executors' own fields stand between these."""
+    """A deployment target. Each executor's fields are added between the executor and the timeout."""
 
     executor = forms.ChoiceField(
         choices=lambda: [
             (each.kind, f"{each.title}: {each.help}") for each in known_executors().values()
         ],
-        label="Who does the work",
-        help_text="Only the fields of what you choose here are kept.",
+        label="Executor",
+        help_text="Only the fields of the selected executor are saved.",
     )
     timeout_seconds = forms.IntegerField(
         required=False,
         min_value=1,
-        label="Seconds that an attempt may take",
+        label="Timeout (seconds)",
     )
 
     def __init__(self, data: Any = None, **options: Any) -> None:
         super().__init__(data, **options)
         for name, field in target_fields().items():
             titles = " or ".join(
-                each.title for each in known_executors().values() if field in each.fields
+                executor.title
+                for executor in known_executors().values()
+                if field in executor.fields
             )
             self.fields[name] = field.on_form(f"{titles}: {field.help}" if field.help else titles)
-            kinds = [each.kind for each in known_executors().values() if field in each.fields]
+            kinds = [
+                executor.kind for executor in known_executors().values() if field in executor.fields
+            ]
             belongs_to(self.fields[name], "executor", kinds, is_needed=bool(field.missing))
-        usual = ", ".join(
-            f"{each.title} {duration(each.usual_seconds)}" for each in known_executors().values()
+        defaults = ", ".join(
+            f"{executor.title} {duration(executor.usual_seconds)}"
+            for executor in known_executors().values()
         )
-        self.fields["timeout_seconds"].help_text = f"Leave it empty for what is usual: {usual}."
+        self.fields["timeout_seconds"].help_text = f"Leave empty to use the default: {defaults}."
         self.order_fields(["executor", *target_fields()])
 
 
 class _PerhapsJSON(forms.JSONField):
-    """JSON, or nothing: Django would show that as ``null``."""
+    """A JSON field that displays an empty value as blank instead of ``null``."""
 
     def prepare_value(self, value: Any) -> Any:
         return "" if value is None else super().prepare_value(value)
@@ -130,78 +135,87 @@ _FIELDS_OF: Final = {
         "model_format", "runtime", "serving_mode", "canary_percents", "canary_hold_seconds",
     ),
 }  # fmt: skip
-"""Fields that only one kind of workload has."""
+"""The fields that are specific to a workload kind."""
 
 
 class BindingForm(forms.Form):
-    """Where an artifact runs: a container runs an image, an InferenceService serves a model."""
+    """Bind an image to a container, or a model to an InferenceService."""
 
     artifact = forms.TypedChoiceField(
-        coerce=int, help_text="A container image or a model of the project."
+        coerce=int, help_text="A container image or model in this project."
     )
     workload_kind = forms.ChoiceField(
         choices=[(kind, f"{kind}: {each.rule}") for kind, each in WORKLOADS.items()],
-        help_text="Only the fields of what you choose here are kept.",
+        help_text="Only the fields of the selected kind are saved.",
     )
     workload = forms.CharField(
         max_length=63,
-        help_text="Its name in the cluster.",
+        help_text="The workload's name in the cluster.",
         widget=forms.TextInput(attrs=PLAIN_TEXT),
     )
     container = forms.CharField(
         required=False,
         max_length=63,
-        help_text="For a Deployment: whose image is set.",
+        help_text="The container that runs the image.",
         widget=forms.TextInput(attrs=PLAIN_TEXT),
     )
     replicas = forms.IntegerField(
         required=False,
         min_value=0,
         max_value=1000,
-        help_text="Of a Deployment, used when it does not exist yet; of a model, the fewest at any time.",
+        help_text=(
+            "For a Deployment, used only when Gatehouse creates it. For a model, the minimum "
+            "number of replicas."
+        ),
     )
     adopt = forms.BooleanField(
         required=False,
-        label="Take the image or model over from another manager",
-        help_text="For a workload that kubectl or Helm set up first.",
+        label="Take ownership from another field manager",
+        help_text="Select this if the workload was created with kubectl or Helm.",
     )
     security_context = _PerhapsJSON(
         required=False,
-        help_text=f"For a Deployment, as JSON. The Pod Security Standard “restricted” takes {RESTRICTED}",
+        help_text=(
+            "The container's security context, as JSON. The “restricted” Pod Security Standard "
+            f"requires {RESTRICTED}"
+        ),
         widget=forms.Textarea(attrs={**PLAIN_TEXT, "rows": 2}),
     )
     model_format = forms.CharField(
         required=False,
         max_length=40,
-        help_text="For a model: KServe's name, such as sklearn; empty: as the model's flavours say.",
+        help_text=(
+            "The KServe model format, such as sklearn. Leave empty to derive it from the model's "
+            "flavors."
+        ),
         widget=forms.TextInput(attrs=PLAIN_TEXT),
     )
     runtime = forms.CharField(
         required=False,
         max_length=63,
         label="Serving runtime",
-        help_text="For a model; empty: KServe chooses one for the format.",
+        help_text="Leave empty to let KServe select a runtime for the format.",
         widget=forms.TextInput(attrs=PLAIN_TEXT),
     )
     serving_mode = forms.ChoiceField(
         required=False,
         choices=[
-            (str(ServingMode.STANDARD), "Standard: a Deployment, with a canary beside it"),
-            (str(ServingMode.KNATIVE), "Knative: revisions that share the requests"),
+            (str(ServingMode.STANDARD), "Standard: a Deployment, with a separate canary"),
+            (str(ServingMode.KNATIVE), "Knative: revisions that share the traffic"),
         ],
-        help_text="For a model. It cannot change once the service is there.",
+        help_text="The mode cannot be changed after the service is created.",
     )
     canary_percents = SimpleArrayField(
         forms.IntegerField(min_value=1, max_value=99),
         required=False,
-        label="Canary, in percent of the requests",
-        help_text="For a model: such as 10, 50. Empty: a new model gets all requests at once.",
+        label="Canary traffic percentages",
+        help_text="For example: 10, 50. Leave empty to route all traffic to a new model at once.",
     )
     canary_hold_seconds = forms.IntegerField(
         required=False,
         min_value=0,
-        label="Seconds that each part is held",
-        help_text="For a canary; 60 if you say nothing.",
+        label="Canary step duration (seconds)",
+        help_text="The default is 60.",
     )
 
     def __init__(
@@ -216,12 +230,13 @@ class BindingForm(forms.Form):
         field = self.fields["artifact"]
         if isinstance(field, forms.TypedChoiceField):
             field.choices = [
-                (each.pk, f"{each.name} ({each.get_kind_display().lower()})") for each in artifacts
+                (artifact.pk, f"{artifact.name} ({artifact.get_kind_display().lower()})")
+                for artifact in artifacts
             ]
 
 
 class AttestForm(forms.Form):
-    """How a deployment by hand went, or whether what arrived is good."""
+    """Report the result of a manual deployment or manual verification."""
 
     step = forms.IntegerField(required=False, widget=forms.HiddenInput)
     result = forms.ChoiceField(choices=Result, widget=forms.RadioSelect)
@@ -229,5 +244,5 @@ class AttestForm(forms.Form):
         required=False,
         max_length=LONGEST_COMMENT,
         widget=forms.Textarea(attrs={"rows": 2}),
-        help_text="What you did; a failure needs a reason.",
+        help_text="Describe what you did. Required for a failure.",
     )

@@ -1,7 +1,6 @@
-"""What is known before anybody signs: items that the environment's target cannot take.
+"""Find reasons, known before approval, why a target cannot deploy a release.
 
-``releases`` may not import this app; it finds the function by its dotted path in
-``settings.TARGET_OBSTACLES``.
+``releases`` may not import this app, so it loads the function from ``settings.TARGET_OBSTACLES``.
 """
 
 from collections.abc import Sequence
@@ -14,13 +13,13 @@ from deployments.models import Target
 def obstacles_of(
     versions: Sequence[ArtifactVersion], environment: Environment
 ) -> tuple[list[str], bool]:
-    """Return a sentence per reason for which these cannot be deployed there, and whether to ask the target.
+    """Return the reasons why the versions cannot be deployed, and whether a dry run is needed.
 
-    It is asked only when nothing is known to be in the way (``deployments.dry_run``).
+    A dry run (``deployments.dry_run``) is needed only if no reason is known.
     """
     target = Target.objects.filter(environment=environment).first()
     if target is None:
         return [], False
     executor = executor_of(target)
-    known = executor.obstacles(versions, target)
-    return known, executor.has_dry_run and not known
+    obstacles = executor.obstacles(versions, target)
+    return obstacles, executor.has_dry_run and not obstacles

@@ -1,6 +1,6 @@
-"""Which version of each artifact was put on an environment last, however long ago, and when which ran there.
+"""Query the last deployed version of each artifact, and the periods in which versions were deployed.
 
-``releases`` may not import this app; it finds this module by its dotted path in ``settings.DEPLOYED``.
+``releases`` may not import this app, so it loads this module from ``settings.DEPLOYED``.
 """
 
 from collections.abc import Collection
@@ -15,26 +15,26 @@ from deployments.running import LEFT_IN_DOUBT
 from releases.present import Present, Span
 
 MOST_DOUBTS: Final = 5
-"""Attempts per artifact, the newest, that came after the last success and left nobody knows what."""
+"""The limit per artifact on deployments with an unknown outcome since the last success, newest first."""
 
 _PUT_THERE: Final = """
     FROM deployments_deployment {0}
     JOIN releases_changerequest cr ON cr.number = {0}.change_request_id
     JOIN releases_release r ON r.id = cr.release_id
     JOIN releases_releaseitem i ON i.release_id = r.id
-    JOIN catalog_artifactversion v ON v.id = i.artifact_version_id AND v.artifact_id = thing.id
-    WHERE {0}.environment_id = place.id AND (%(before)s::bigint IS NULL OR {0}.id < %(before)s)
+    JOIN catalog_artifactversion v ON v.id = i.artifact_version_id AND v.artifact_id = wanted_artifact.id
+    WHERE {0}.environment_id = env.id AND (%(before)s::bigint IS NULL OR {0}.id < %(before)s)
 """
 _COLUMNS: Final = """
     {0}.id, {0}.finished_at, {0}.state, cr.number, r.version AS release, to_json(v)::text AS version
 """
 
 _PRESENT: Final = f"""
-SELECT place.id, put.number, put.release, put.finished_at, put.state = 'succeeded', put.version,
+SELECT env.id, put.number, put.release, put.finished_at, put.state = 'succeeded', put.version,
     to_json(a)::text
-FROM unnest(%(environments)s::bigint[]) AS place (id)
-CROSS JOIN unnest(%(artifacts)s::bigint[]) AS thing (id)
-JOIN catalog_artifact a ON a.id = thing.id
+FROM unnest(%(environments)s::bigint[]) AS env (id)
+CROSS JOIN unnest(%(artifacts)s::bigint[]) AS wanted_artifact (id)
+JOIN catalog_artifact a ON a.id = wanted_artifact.id
 CROSS JOIN LATERAL (
     WITH arrived AS (
         SELECT {_COLUMNS.format("d")} {_PUT_THERE.format("d")} AND d.state = 'succeeded'
@@ -50,7 +50,7 @@ CROSS JOIN LATERAL (
 ) put
 """  # noqa: S608 -- composed of constants
 
-# The bytes ran until others began to be put there. Where the same came again, they went on running.
+# A version runs until the next deployment starts. Redeploying the same digest continues the period.
 _SPANS: Final = f"""
 WITH wanted AS (
     SELECT artifact_id, digest FROM catalog_artifactversion WHERE id = ANY(%(versions)s::bigint[])
@@ -88,34 +88,36 @@ WHERE state = 'succeeded' ORDER BY id
 def present_in(
     environments: Collection[int], artifacts: Collection[int], *, before: int | None = None
 ) -> list[Present]:
-    """Return them; with ``before``, what was there before that deployment. One query."""
-    asked = {
+    """Return the deployed versions, optionally as of before a deployment. Runs one query."""
+    params = {
         "environments": list(environments),
         "artifacts": list(artifacts),
         "before": before,
     }
     return [
         Present(
-            environment_id=place,
+            environment_id=environment_id,
             version=_version(version, artifact),
             release=release,
             number=number,
             since=since,
             is_certain=is_certain,
         )
-        for place, number, release, since, is_certain, version, artifact in rows_of(_PRESENT, asked)
+        for environment_id, number, release, since, is_certain, version, artifact in rows_of(
+            _PRESENT, params
+        )
     ]
 
 
 def spans_in(environments: Collection[int], versions: Collection[ArtifactVersion]) -> list[Span]:
-    """Return when the bytes of these versions ran there, oldest first; one query.
+    """Return the periods in which these versions' digests were deployed, oldest first. Runs one query.
 
-    After a deployment whose end nobody could tell it is not certain that they run.
+    A deployment with an unknown outcome ends a period.
     """
-    asked = {"environments": list(environments), "versions": [each.pk for each in versions]}
+    params = {"environments": list(environments), "versions": [version.pk for version in versions]}
     return [
-        Span(environment_id=place, artifact_id=artifact, began=began, ended=ended)
-        for place, artifact, began, ended in rows_of(_SPANS, asked)
+        Span(environment_id=environment_id, artifact_id=artifact, began=began, ended=ended)
+        for environment_id, artifact, began, ended in rows_of(_SPANS, params)
     ]
 
 

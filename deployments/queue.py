@@ -1,4 +1,4 @@
-"""Nudges of the carry-out: sent after the commit, by name. A lost one costs one sweep's interval."""
+"""Enqueue deployment tasks after commit, and find due work. The sweep recovers lost messages."""
 
 from collections.abc import Iterator
 from datetime import timedelta
@@ -20,28 +20,28 @@ REEVALUATE_ENVIRONMENT = "releases.reevaluate_environment"
 TAKE_BACK = "deployments.take_back"
 
 DRY_RUNS_AT_ONCE = 50
-"""Of one sweep; the next one comes in seconds."""
+"""The limit per sweep. The next sweep follows within seconds."""
 STALE_AFTER = 60
-"""Seconds: the sweep asks again long before, so an older nudge has nothing left to say."""
+"""Message expiry in seconds. The sweep enqueues the work again well before then."""
 
 
 def nudge(number: int) -> None:
-    """Let a worker carry out the change request, or go on with it."""
+    """Enqueue a task to start or continue the change request's deployment."""
     nudges.nudge(CARRY_OUT, number, expires=STALE_AFTER)
 
 
 def nudge_to_take_back(deployment_id: int) -> None:
-    """Let a worker ask for the way back from what failed its verification."""
+    """Enqueue an automatic rollback request for a deployment that failed verification."""
     nudges.nudge(TAKE_BACK, deployment_id)
 
 
 def nudge_reevaluation_of(environment_id: int) -> None:
-    """Let a worker evaluate the environment's open change requests again: what they signed changed."""
+    """Enqueue a re-evaluation of the environment's open requests, whose approval statement has changed."""
     nudges.nudge(REEVALUATE_ENVIRONMENT, environment_id)
 
 
 def nudge_next(environment_id: int) -> None:
-    """Let a worker start the head of this environment's queue."""
+    """Enqueue the first request in the environment's queue."""
     waiting = ChangeRequest.objects.waiting_for_carry_out().filter(environment_id=environment_id)
     number = waiting.values_list("number", flat=True).first()
     if number is not None:
@@ -55,10 +55,10 @@ def find_unreported() -> QuerySet[Deployment]:
 
 
 def forgotten() -> Iterator[int]:
-    """Yield the change requests that no worker is busy with although one could be.
+    """Yield the numbers of change requests that are ready for a worker but have none.
 
-    Abandoned and retried deployments, and the head of the queue of every environment in which
-    nothing is being deployed, or a pipeline run has not reported in time.
+    These are abandoned and retried deployments, and the head of each environment's queue if nothing
+    is being deployed there or a pipeline run has not reported in time.
     """
     yield from Deployment.objects.abandoned().values_list("change_request_id", flat=True)
     waiting = ChangeRequest.objects.waiting_for_carry_out().exclude(environment_id__in=_busy())
@@ -75,27 +75,27 @@ def _busy() -> QuerySet[Deployment, Any]:
 
 
 def models_about_to_go(number: int) -> QuerySet[ModelVersion]:
-    """Return the model versions that the change request puts somewhere, if it is its turn.
+    """Return the model versions in the change request, if it is about to be deployed.
 
-    Those of a registry that is switched off are left out: it is asked nothing.
+    Versions from a disabled registry are excluded, because it must not be contacted.
     """
-    about_to_go = ChangeRequest.objects.waiting_for_carry_out().filter(pk=number)
-    releases = about_to_go.exclude(environment_id__in=_busy()).values("release_id")
+    queued = ChangeRequest.objects.waiting_for_carry_out().filter(pk=number)
+    releases = queued.exclude(environment_id__in=_busy()).values("release_id")
     return ModelVersion.objects.filter(
         artifact_version__releases__in=releases, model__registry__is_active=True
     ).order_by("pk")
 
 
 def due_dry_runs() -> list[int]:
-    """Return the change requests whose targets are to be asked now."""
+    """Return the numbers of change requests whose dry run is due."""
     due = ChangeRequest.objects.filter(state__in=OPEN, dry_run_due_at__lte=timezone.now())
     return list(due.order_by("dry_run_due_at").values_list("number", flat=True)[:DRY_RUNS_AT_ONCE])
 
 
 def ever_put(artifact_version_id: int) -> list[int]:
-    """Return the environments in which the version arrived at some time; it may run there still."""
-    arrived = Deployment.objects.filter(
+    """Return the IDs of environments to which the version has ever been deployed."""
+    succeeded = Deployment.objects.filter(
         state=DeploymentState.SUCCEEDED,
         change_request__release__items__artifact_version=artifact_version_id,
     )
-    return list(arrived.order_by().values_list("environment_id", flat=True).distinct())
+    return list(succeeded.order_by().values_list("environment_id", flat=True).distinct())

@@ -1,4 +1,4 @@
-"""What somebody outside says about a deployment that waits for their word."""
+"""Validate and record a deployment result reported by a user or an external system."""
 
 from django.db.models import TextChoices
 from django.utils import timezone
@@ -15,34 +15,35 @@ LONGEST_COMMENT = 2000
 
 
 class Result(TextChoices):
-    """How it went."""
+    """A reported result."""
 
     SUCCEEDED = "succeeded", "Succeeded"
     FAILED = "failed", "Failed"
 
 
 def checked(result: object, comment: object) -> tuple[Result, str]:
-    """Return both if they can be taken.
+    """Return the validated result and comment.
 
     Raises:
-        InvalidInput: the result is no result, the comment too long, or a failure without a reason.
+        InvalidInput: the result is unknown, the comment is too long, or a failure has no comment.
     """
     if result not in Result.values:
         raise InvalidInput.of("result", f"Use one of {', '.join(Result.values)}.")
-    said = check_text("comment", comment, longest=LONGEST_COMMENT).strip()
-    if result == Result.FAILED and not said:
-        raise InvalidInput.of("comment", "Say why it failed.")
-    return Result(str(result)), said
+    cleaned_comment = check_text("comment", comment, longest=LONGEST_COMMENT).strip()
+    if result == Result.FAILED and not cleaned_comment:
+        raise InvalidInput.of("comment", "Enter the reason for the failure.")
+    return Result(str(result)), cleaned_comment
 
 
 def take(
     deployment: Deployment, result: Result, comment: str, *, event: EventName, by: User, who: str
 ) -> None:
-    """End the deployment by somebody's word, on a row that the caller has locked.
+    """End a locked deployment with a reported result.
 
     Args:
-        comment: free text; it may name people, so the entries hold only a commitment to it.
-        who: the witness, for people and without a name, such as "The executor".
+        comment: free text that may contain personal data, so the audit log stores only a commitment
+            to it.
+        who: the reporter's role without a name, such as "The executor".
     """
     succeeded = result == Result.SUCCEEDED
     record(

@@ -1,4 +1,4 @@
-"""Back to what was verified in an environment before, in one step. Policy is asked as of today."""
+"""Roll an environment back to a previously verified release. The current policy applies."""
 
 from collections.abc import Collection, Mapping
 from itertools import islice
@@ -17,30 +17,31 @@ MOST_RELEASES: Final = 50
 
 
 def pin_of(environment: Environment) -> Pin | None:
-    """Return what keeps the environment at what it was rolled back to, if anything does."""
+    """Return the environment's active rollback pin, if any."""
     pins = Pin.objects.holding().filter(environment=environment)
     return pins.select_related("change_request__release").first()
 
 
 def release_of_now(environment: Environment, artifacts: Collection[str]) -> Release:
-    """Return a release that was deployed there, with these artifacts and nothing that was replaced since.
+    """Return a deployed release that has these artifacts' approved versions and no replaced versions.
 
     Raises:
-        WrongMoment: none of them ever arrived there, or no release holds just what is approved.
+        WrongMoment: none of the artifacts was ever deployed, or no release matches the approved
+            state.
     """
     runs = runs_in(environment.pk).runs
-    approved = {each.version_id for each in runs}
-    wanted = {each.version_id for each in runs if each.artifact in artifacts}
-    named = ", ".join(sorted(artifacts))
-    if not wanted:
+    approved = {version.version_id for version in runs}
+    required = {version.version_id for version in runs if version.artifact in artifacts}
+    names = ", ".join(sorted(artifacts))
+    if not required:
         raise WrongMoment(
-            f"Nothing else of {named} was verified in {environment} before, so there is no way back."
+            f"Cannot roll back {names} because {environment} has no earlier verified version."
         )
     deployed = (
         ChangeRequest.objects.filter(
             environment=environment,
             deployed_at__isnull=False,
-            release__items__artifact_version__in=wanted,
+            release__items__artifact_version__in=required,
         )
         .select_related("release")
         .prefetch_related("release__items")
@@ -48,11 +49,12 @@ def release_of_now(environment: Environment, artifacts: Collection[str]) -> Rele
     )
     for request in deployed[:MOST_RELEASES]:
         contained = {item.artifact_version_id for item in request.release.items.all()}
-        if wanted <= contained <= approved:
+        if required <= contained <= approved:
             return request.release
     raise WrongMoment(
-        f"Every release that brought {named} here also holds something that was replaced since. Seal a "
-        "release with just what is to be put back, and ask for that."
+        f"Every release that deployed {names} here also contains a version that has since been "
+        "replaced. Create a release with only the versions to restore, and submit a change "
+        "request for it."
     )
 
 
@@ -98,24 +100,24 @@ def roll_back(
     artifact: str = "",
     by: User,
 ) -> ChangeRequest:
-    """Ask for the release that ran there before, or for a named one that was verified there.
+    """Submit a rollback request for the previous release, or for a given previously verified one.
 
     Args:
-        artifact: the one that is to go back, where somebody knows; else what arrived last.
+        artifact: the name of the artifact to roll back. Defaults to the most recent change.
 
     Raises:
         NotPermitted: without ``submit_change``.
-        WrongMoment: nothing else was verified there before.
-        DomainError: as ``submit`` refuses.
+        WrongMoment: the environment has no earlier verified release.
+        DomainError: ``submit`` rejects the request.
     """
     require(Permission.SUBMIT_CHANGE, by, environment)
-    named = Artifact.objects.filter(project=environment.project_id, name=artifact)
-    artifact_id = named.values_list("pk", flat=True).first() if artifact else None
+    matching = Artifact.objects.filter(project=environment.project_id, name=artifact)
+    artifact_id = matching.values_list("pk", flat=True).first() if artifact else None
     if artifact and artifact_id is None:
         raise WrongMoment(f"Cannot roll back {artifact!r}: the project has no such artifact.")
-    wanted = release or way_back(Timeline.load(environment.pk), artifact_id=artifact_id)
-    if wanted is None:
+    target_release = release or way_back(Timeline.load(environment.pk), artifact_id=artifact_id)
+    if target_release is None:
         raise WrongMoment(
-            f"Nothing else was verified in {environment} before, so there is no way back."
+            f"Cannot roll back {environment} because it has no earlier verified release."
         )
-    return submit(wanted, environment, kind=ChangeKind.ROLLBACK, reason=reason, by=by)
+    return submit(target_release, environment, kind=ChangeKind.ROLLBACK, reason=reason, by=by)

@@ -1,8 +1,8 @@
-"""What runs where: what the portal last carried out with success, artifact by artifact.
+"""The deployed state of environments: the last successfully deployed version of each artifact.
 
-A release that does not contain an artifact leaves its workload alone, so an environment runs the newest
-version of each artifact that was put there, which may come from several releases of any age. A deployment
-of which nothing is left is marked (``Deployment.replaced_by``), so a long history costs nothing.
+A release changes only the artifacts it contains, so an environment's versions can come from several
+releases of any age. Fully replaced deployments are marked (``Deployment.replaced_by``), so a long
+history does not slow the queries.
 """
 
 from collections import defaultdict
@@ -23,7 +23,7 @@ LEFT_IN_DOUBT: Final = """(bad.state IN ('failed', 'errored') AND EXISTS (
         ELSE s.verb = 'put_back' AND s.state IN ('failed', 'skipped')
     END
 ))"""
-"""Of a deployment called ``bad``: whether nobody can tell what it left behind."""
+"""An SQL condition: the deployment aliased as ``bad`` left the environment in an unknown state."""
 
 _STILL_THERE: Final = f"""
 SELECT d.id, d.environment_id, d.finished_at, d.change_request_id, r.version, r.id, r.content_digest,
@@ -50,13 +50,13 @@ SELECT d.id, d.environment_id, d.finished_at, d.change_request_id, r.version, r.
           AND (b.everywhere OR b.project_id = r.project_id)
     ),
     {MODEL_VERIFICATION_SQL}, v.uri
-FROM unnest(%(environments)s::bigint[]) AS place (id)
+FROM unnest(%(environments)s::bigint[]) AS env (id)
 CROSS JOIN LATERAL (
     SELECT * FROM (
-        SELECT * FROM deployments_deployment WHERE environment_id = place.id AND replaced_by IS NULL
+        SELECT * FROM deployments_deployment WHERE environment_id = env.id AND replaced_by IS NULL
         UNION ALL
         SELECT * FROM deployments_deployment
-        WHERE environment_id = place.id AND replaced_by >= %(before)s::bigint
+        WHERE environment_id = env.id AND replaced_by >= %(before)s::bigint
     ) bad
     WHERE bad.id < %(before)s::bigint AND (bad.state = 'succeeded' OR {LEFT_IN_DOUBT})
     OFFSET 0
@@ -70,26 +70,26 @@ ORDER BY d.environment_id, d.id DESC, a.name
 """  # noqa: S608 -- composed of constants
 
 _AFTER_ALL: Final = 2**63 - 1
-"""No deployment has a higher id."""
+"""Greater than any deployment ID."""
 
 _NEWEST: Final = """
-SELECT place.id, newest.version, (
+SELECT env.id, newest.version, (
     SELECT count(*) FROM models_registry_finding f
-    WHERE f.environment_id = place.id AND f.state = 'open'
+    WHERE f.environment_id = env.id AND f.state = 'open'
 )
-FROM unnest(%(environments)s::bigint[]) AS place (id)
+FROM unnest(%(environments)s::bigint[]) AS env (id)
 LEFT JOIN LATERAL (
     SELECT r.version FROM deployments_deployment d
     JOIN releases_changerequest cr ON cr.number = d.change_request_id
     JOIN releases_release r ON r.id = cr.release_id
-    WHERE d.environment_id = place.id AND d.state = 'succeeded'
+    WHERE d.environment_id = env.id AND d.state = 'succeeded'
     ORDER BY d.id DESC LIMIT 1
 ) newest ON true
 """
 
 
 class _Item(NamedTuple):
-    """One item of a deployment; a release without items has one without an artifact."""
+    """One artifact of a deployment. An empty release has one row without an artifact."""
 
     deployment: int
     environment: int
@@ -100,45 +100,45 @@ class _Item(NamedTuple):
     content_digest: str
     was_verified: bool
     was_compared: bool
-    """Whether the artifact's own workload was; older steps do not say whose it was."""
+    """Whether this artifact's workload was compared. Older steps do not record their artifacts."""
     was_left_alone: bool
-    """Whether the cluster's target had no workload for it, so that nothing was done about it."""
+    """Whether the artifact was skipped because the target had no binding for it."""
     artifact: str | None
     kind: str
     version: str
     version_id: int
     digest: str
     arrived: bool
-    """Whether the deployment succeeded; else it left nobody knows what there."""
+    """Whether the deployment succeeded. Otherwise it left an unknown state."""
     barred: list[str]
-    """Its digest and that of the release, as far as they are barred now."""
+    """The version's digest and the release's digest, if they are quarantined."""
     if_compared: str
     """The ``Verification`` that a comparison of its workload amounts to."""
     uri: str
 
     @property
     def is_carried(self) -> bool:
-        """Whether the deployment put the artifact somewhere."""
+        """Whether the deployment applied the artifact."""
         return self.kind == ArtifactKind.IMAGE or self.was_compared
 
     @property
     def is_certain(self) -> bool:
-        """Whether the deployment put the artifact there for certain.
+        """Whether the artifact is known to have been deployed.
 
-        Without workloads of ours there is nothing to compare: somebody's word, or an outside executor's, is
-        given for everything in the release.
+        Manual and webhook targets have no workloads to compare, so a reported success covers the
+        whole release.
         """
         return self.arrived and (self.is_carried or not self.was_verified)
 
     @property
     def is_in_doubt(self) -> bool:
-        """Whether nobody knows if the deployment left the artifact there."""
+        """Whether the deployment left the artifact in an unknown state."""
         return not self.arrived and not self.was_left_alone
 
 
 @dataclass(frozen=True, kw_only=True)
 class Running:
-    """One artifact version that runs in an environment."""
+    """An artifact version that is deployed to an environment."""
 
     artifact: str
     kind: str
@@ -148,8 +148,11 @@ class Running:
     release: str
     number: int
     verified: bool
-    """Whether what runs was compared: an image by its digest, a model by its address and digest; and nothing
-    has happened since after which nobody can tell. For what that comparison proves, see ``verification``."""
+    """Whether the workload was compared and its state has not become unknown since.
+
+    Images are compared by digest, and models by URI and annotation. See ``verification`` for what
+    that proves.
+    """
     verification: Verification
     """What pages and the API may claim."""
     uri: str
@@ -157,23 +160,24 @@ class Running:
 
 @dataclass(frozen=True, kw_only=True)
 class Doubt:
-    """A change request that did not arrive and could not be put back, or whose end nobody saw."""
+    """A change request whose rollback failed or whose outcome is unknown."""
 
     number: int
     artifacts: tuple[str, ...]
 
     @property
     def sentence(self) -> str:
-        """What that means, for people."""
+        """A user-facing explanation."""
         return (
-            f"CR-{self.number} did not arrive, and nobody knows whether all that it had changed was put "
-            f"back: {', '.join(self.artifacts)}. The next change request that puts it there makes it certain."
+            f"CR-{self.number} did not complete and may not have been fully rolled back, so the "
+            f"state of these artifacts is unknown: {', '.join(self.artifacts)}. Deploy them again "
+            "to resolve this."
         )
 
 
 @dataclass(frozen=True, kw_only=True)
 class Now:
-    """What an environment runs. ``release`` is the one that was put there last."""
+    """An environment's deployed state. ``release`` is the most recently deployed release."""
 
     release: str = ""
     release_id: int | None = None
@@ -181,17 +185,17 @@ class Now:
     number: int | None = None
     since: datetime | None = None
     verified: bool = False
-    """Whether the digests of the running pods were compared when it was carried out."""
+    """Whether the running pods' digests were compared at deployment time."""
     runs: tuple[Running, ...] = ()
     doubts: tuple[Doubt, ...] = ()
-    """Newest first; only about artifacts that nothing has put there for certain since."""
+    """Newest first. Covers only artifacts that have not been deployed successfully since."""
     barred: frozenset[str] = frozenset()
-    """Digests of what runs, or of the release, that were found to be bad."""
+    """The quarantined digests among the deployed versions and the release."""
 
     @property
     def by_artifact(self) -> dict[str, Running]:
-        """What runs, by the artifact's name."""
-        return {each.artifact: each for each in self.runs}
+        """The deployed versions by artifact name."""
+        return {version.artifact: version for version in self.runs}
 
     @property
     def applied(self) -> list[Running]:
@@ -213,59 +217,60 @@ NOTHING: Final = Now()
 
 
 def what_runs(environments: Iterable[Environment]) -> list[tuple[Environment, Now]]:
-    """Return the environments with what runs in each; two queries for any number of them."""
-    listed = list(environments)
-    now = _read([environment.pk for environment in listed])
-    return [(environment, now.get(environment.pk, NOTHING)) for environment in listed]
+    """Return each environment with its deployed state. Runs two queries for any number of them."""
+    environment_list = list(environments)
+    states = _read([environment.pk for environment in environment_list])
+    return [(environment, states.get(environment.pk, NOTHING)) for environment in environment_list]
 
 
 def runs_in(environment_id: int, *, before: int | None = None) -> Now:
-    """Return what runs in one environment, or ran before that deployment; one query."""
+    """Return an environment's deployed state, optionally as of before a deployment. Runs one query."""
     return _read([environment_id], before).get(environment_id, NOTHING)
 
 
 def newest_in(environments: Iterable[int]) -> dict[int, tuple[str, int]]:
-    """Return the release that was put there last, and how much is found to be wrong; one query."""
+    """Return each environment's latest release and number of open findings. Runs one query."""
     rows = rows_of(_NEWEST, {"environments": list(environments)})
     return {environment: (release or "", findings) for environment, release, findings in rows}
 
 
 def deployments_in_effect(environment_id: int, *, bound: Collection[str], since: int) -> set[int]:
-    """Return the deployments from which one learns what runs there now.
+    """Return the IDs of the deployments that determine the environment's current state.
 
     Args:
-        bound: the artifacts that the target binds, if it binds any.
-        since: a deployment. What is not bound, and came last before that one, has been given up.
+        bound: the names of the artifacts that the target binds, if any.
+        since: a deployment ID. Unbound artifacts last deployed before it are dropped.
     """
     items = _items([environment_id], None)
     newest = list(_deciding(items))
-    found = {item.deployment for item in items[:1]}
-    wanted = {
+    effective = {item.deployment for item in items[:1]}
+    artifacts = {
         item.artifact
         for item in items
         if not bound or item.artifact in bound or item.deployment >= since
     }
-    # A deployment that stays would tell of older versions of its other artifacts, so their newest stay too.
-    while more := {item.deployment for item in newest if item.artifact in wanted} - found:
-        found |= more
-        wanted |= {item.artifact for item in items if item.deployment in more}
-    return found
+    # A retained deployment would expose old versions of its other artifacts, so retain their latest
+    # too.
+    while more := {item.deployment for item in newest if item.artifact in artifacts} - effective:
+        effective |= more
+        artifacts |= {item.artifact for item in items if item.deployment in more}
+    return effective
 
 
 def _deciding(items: Sequence[_Item]) -> Iterator[_Item]:
-    """Yield of each artifact what carried it there last, and what last made it certain or doubtful."""
+    """Yield, per artifact, the last item that applied it and the last that changed its certainty."""
     oldest_first = items[::-1]
     yield from {
-        each.artifact: each for each in oldest_first if each.arrived and each.is_carried
+        item.artifact: item for item in oldest_first if item.arrived and item.is_carried
     }.values()
     yield from {
-        each.artifact: each for each in oldest_first if each.is_certain or each.is_in_doubt
+        item.artifact: item for item in oldest_first if item.is_certain or item.is_in_doubt
     }.values()
 
 
 def _items(environments: Sequence[int], before: int | None) -> list[_Item]:
-    asked = {"environments": list(environments), "before": before or _AFTER_ALL}
-    return list(map(_Item._make, rows_of(_STILL_THERE, asked)))
+    params = {"environments": list(environments), "before": before or _AFTER_ALL}
+    return list(map(_Item._make, rows_of(_STILL_THERE, params)))
 
 
 def _read(environments: Sequence[int], before: int | None = None) -> dict[int, Now]:
@@ -276,23 +281,25 @@ def _read(environments: Sequence[int], before: int | None = None) -> dict[int, N
 
 
 def _now(items: Sequence[_Item]) -> Now:
-    doubts = _doubts(items)
-    arrived = [item for item in items if item.arrived]
-    if not arrived:
-        return Now(doubts=doubts)
-    newest = arrived[0]
-    runs = tuple(sorted(_newest_of_each(arrived, doubts), key=lambda each: each.artifact))
-    there = {newest.content_digest, *(each.digest for each in runs)}
+    unknown_states = _doubts(items)
+    succeeded = [item for item in items if item.arrived]
+    if not succeeded:
+        return Now(doubts=unknown_states)
+    newest = succeeded[0]
+    runs = tuple(
+        sorted(_newest_of_each(succeeded, unknown_states), key=lambda version: version.artifact)
+    )
+    digests = {newest.content_digest, *(version.digest for version in runs)}
     return Now(
         release=newest.release,
         release_id=newest.release_id,
         content_digest=newest.content_digest,
         number=newest.number,
         since=newest.finished_at,
-        verified=newest.was_verified and not doubts,
+        verified=newest.was_verified and not unknown_states,
         runs=runs,
-        doubts=doubts,
-        barred=frozenset(there & _barred(arrived)),
+        doubts=unknown_states,
+        barred=frozenset(digests & _barred(succeeded)),
     )
 
 
@@ -301,29 +308,32 @@ def _barred(items: Sequence[_Item]) -> set[str]:
 
 
 def _doubts(items: Sequence[_Item]) -> tuple[Doubt, ...]:
-    """Return what nobody knows: per artifact, unless something newer put it there for certain."""
+    """Return the deployments that left an artifact in an unknown state that has not been resolved since."""
     seen: set[str] = set()
-    doubted: dict[int, list[str]] = {}
+    unknown_artifacts: dict[int, list[str]] = {}
     for item in items:
         if item.artifact is None or item.artifact in seen:
             continue
         if item.is_certain:
             seen.add(item.artifact)
         elif item.is_in_doubt:
-            doubted.setdefault(item.number, []).append(item.artifact)
+            unknown_artifacts.setdefault(item.number, []).append(item.artifact)
             seen.add(item.artifact)
-    return tuple(Doubt(number=number, artifacts=tuple(each)) for number, each in doubted.items())
+    return tuple(
+        Doubt(number=number, artifacts=tuple(artifacts))
+        for number, artifacts in unknown_artifacts.items()
+    )
 
 
-def _newest_of_each(items: Sequence[_Item], doubts: Sequence[Doubt]) -> Iterator[Running]:
+def _newest_of_each(items: Sequence[_Item], unknown_states: Sequence[Doubt]) -> Iterator[Running]:
     seen: set[str] = set()
-    doubted = {artifact for doubt in doubts for artifact in doubt.artifacts}
+    unknown_artifacts = {artifact for unknown in unknown_states for artifact in unknown.artifacts}
     for item in items:
-        left_alone = item.deployment != items[0].deployment and not item.is_carried
-        if item.artifact is None or item.artifact in seen or left_alone:
+        was_skipped = item.deployment != items[0].deployment and not item.is_carried
+        if item.artifact is None or item.artifact in seen or was_skipped:
             continue
         seen.add(item.artifact)
-        verified = item.was_verified and item.is_carried and item.artifact not in doubted
+        verified = item.was_verified and item.is_carried and item.artifact not in unknown_artifacts
         yield Running(
             artifact=item.artifact,
             kind=item.kind,

@@ -1,4 +1,4 @@
-"""Whether environments are seen to run what was approved; read along with them, without a further query."""
+"""Annotate environments with their live status, without extra queries."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -35,25 +35,25 @@ _SIGHT: Final = JSONObject(
 
 @dataclass(frozen=True)
 class Sight:
-    """What the watcher knows of an environment now."""
+    """The watcher's current knowledge of an environment."""
 
     why_not: str
-    """Why nobody knows what runs; empty if somebody does."""
+    """The reason why the live state is unknown. Empty if it is known."""
     astray: Sequence[Mapping[str, Any]]
-    """Findings by which an artifact does not run as approved: ``pk``, ``sentence`` and ``artifact``."""
+    """Findings about artifacts that are not running as approved: ``pk``, ``sentence`` and ``artifact``."""
 
 
 def with_sight(environments: "QuerySet[Environment]") -> "QuerySet[Environment]":
-    """Let environments be read with what ``sight_of`` needs."""
+    """Add the annotation that ``get_live_status`` reads."""
     return environments.annotate(sight=_SIGHT)
 
 
 def sight_of(environment: Environment) -> Sight | None:
-    """Return what is seen there; None where the executor gives nobody anything to look at."""
+    """Return the environment's live status, or None if its target cannot be watched."""
     target: Target | None = getattr(environment, "target", None)
     if target is None or not executor_of(target).binds_workloads:
         return None
-    seen = vars(environment)["sight"]
-    newest = seen["newest"] or {"is_known": False, "why_not": NOT_YET}
-    why_not = newest["why_not"] if not newest["is_known"] else ""
-    return Sight(why_not or ("" if seen["is_watched"] else NO_WATCHER), seen["astray"])
+    status = vars(environment)["sight"]
+    newest = status["newest"] or {"is_known": False, "why_not": NOT_YET}
+    reason = newest["why_not"] if not newest["is_known"] else ""
+    return Sight(reason or ("" if status["is_watched"] else NO_WATCHER), status["astray"])

@@ -1,7 +1,6 @@
-"""What approvers sign about the way in which an environment is reached.
+"""The deployment target's part of the approval statement.
 
-``releases`` may not import this app; it finds the function by its dotted path in
-``settings.STATEMENT_TARGET``.
+``releases`` may not import this app, so it loads the function from ``settings.STATEMENT_TARGET``.
 """
 
 from collections.abc import Mapping
@@ -13,13 +12,14 @@ from deployments.executors.registry import executor_named, executor_of
 from deployments.models import Target
 
 NONE: Final = "none"
-"""What stands in a statement for an environment without a target."""
+"""The executor value in the statement of an environment without a target."""
 
 
 def target_of(environment: Environment) -> Document:
     """Return the environment's target as canonical JSON: no floats, no secrets, no personal data.
 
-    An environment without a target has one too, so that giving it one voids what was signed before.
+    An environment without a target gets a placeholder, so that adding a target invalidates earlier
+    approvals.
     """
     target = (
         Target.objects.filter(environment=environment)
@@ -38,7 +38,7 @@ def target_of(environment: Environment) -> Document:
 
 
 def in_words(signed: Mapping[str, Any]) -> str:
-    """Return what a statement, however old, says about the target."""
+    """Describe the target in an approval statement of any age."""
     if signed["executor"] == NONE:
-        return "no target yet"
+        return "no deployment target"
     return executor_named(signed["executor"]).signed_in_words(signed)

@@ -1,9 +1,11 @@
-"""Ask the gates that let something through whether they would do it again.
+"""Re-evaluate the evidence gates of deployed versions.
 
-They are asked as they stood in the policy of that change request: a stricter policy is for what comes, and
-makes no alarm about what is there. A report that got old says nothing new either; only a plain no counts.
+The gates come from the policy that the change request was evaluated with, so a stricter policy
+raises no findings about existing deployments. Expired evidence does not either: only a definite
+failure counts.
 """
 
+import re
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
@@ -12,6 +14,7 @@ from functools import partial
 
 from catalog.models import Environment
 from deployments.running import runs_in
+from models_registry.models import Finding
 from releases.authorship import Authors
 from releases.baselines.effective import evaluated_policy
 from releases.duties.involvement import recorded_involvement
@@ -20,42 +23,56 @@ from releases.models import ChangeRequest
 from releases.outcomes import GateVerdict
 from releases.waiving import with_waivers
 
+_NUMBER = re.compile(r"\d+(?:\.\d+)?")
 _NOBODY = Authors({}, ())
 
 
 @dataclass(frozen=True)
 class Closed:
-    """A gate that says no about something that runs."""
+    """A gate that a deployed version no longer passes."""
 
     gate: str
     title: str
     version: str
     number: int
-    """Of the change request that put it there."""
+    """The change request that deployed the version."""
     says: str
     was_waived: bool
     is_no: bool
-    """Whether it says no. Else it cannot tell any more, which neither opens a finding nor ends one."""
+    """Whether the gate failed. An inconclusive result neither opens nor resolves a finding."""
+    last_report_at: datetime | None
+
+    def has_changed_since(self, finding: Finding) -> bool:
+        """Return whether the result differs from the one that opened the finding.
+
+        An upgrade may reword the message. That alone must not end a risk acceptance, so a different message
+        counts only if it has different numbers or there is a newer report.
+        """
+        stored = str(finding.facts.get("says", ""))
+        if stored == self.says:
+            return False
+        has_new_report = self.last_report_at is not None and self.last_report_at >= finding.found_at
+        return has_new_report or set(_NUMBER.findall(stored)) != set(_NUMBER.findall(self.says))
 
     @property
     def place(self) -> str:
-        """What tells it from the others in its environment."""
+        """The key that identifies the finding within its environment."""
         return f"{self.version}: {self.gate}"[:200]
 
     @property
     def sentence(self) -> str:
-        """What is wrong, and what may have changed."""
-        since = "since its waiver has ended" if self.was_waived else "any more"
+        """The finding's message."""
+        cause = " now that its waiver has expired" if self.was_waived else ""
         return (
-            f"{self.version} (CR-{self.number}) would not pass “{self.title}” {since}: {self.says}"
+            f"{self.version} (CR-{self.number}) no longer passes “{self.title}”{cause}: {self.says}"
         )
 
 
 def closed_gates(environment: Environment, at: datetime) -> Iterator[Closed]:
-    """Yield the gates that do not let through what runs there."""
+    """Yield the gates that the environment's deployed versions no longer pass."""
     running: dict[int, set[int]] = defaultdict(set)
-    for each in runs_in(environment.pk).by_artifact.values():
-        running[each.number].add(each.version_id)
+    for version in runs_in(environment.pk).by_artifact.values():
+        running[version.number].add(version.version_id)
     requests = ChangeRequest.objects.filter(number__in=running).select_related(
         "project", "environment", "release", "policy_version", "statement"
     )
@@ -67,24 +84,27 @@ def _of_request(request: ChangeRequest, versions: set[int], at: datetime) -> Ite
     policy = evaluated_policy(request)
     if policy is None:
         return
-    gates = [each for each in policy.gates if each.evidence and not each.compare]
+    gates = [gate for gate in policy.gates if gate.evidence and not gate.compare]
     rows = request.release.items.filter(artifact_version__in=versions)
     items = list(rows.select_related("artifact_version__artifact").order_by("id"))
     policy = replace(policy, gates=tuple(gates))
     involvement = recorded_involvement(request)
-    asked = findings_of(request, policy, items, _NOBODY, at, involvement)
+    results = findings_of(request, policy, items, _NOBODY, at, involvement)
     past = partial(past_findings, request, policy, items)
-    said_before = {(each.name, each.item_id): each.outcome for each in request.gate_results.all()}
-    titles = {each.name: each.title or each.name for each in gates}
-    for found in with_waivers(asked, request, involvement, at, past):
-        if not found.lets_through and found.item is not None and found.evidence is not None:
-            before = said_before.get((found.gate, found.item.pk))
+    previous_outcomes = {
+        (stored.name, stored.item_id): stored.outcome for stored in request.gate_results.all()
+    }
+    titles = {gate.name: gate.title or gate.name for gate in gates}
+    for result in with_waivers(results, request, involvement, at, past):
+        if not result.lets_through and result.item is not None and result.evidence is not None:
+            previous = previous_outcomes.get((result.gate, result.item.pk))
             yield Closed(
-                gate=found.gate,
-                title=titles[found.gate],
-                version=str(found.item.artifact_version),
+                gate=result.gate,
+                title=titles[result.gate],
+                version=str(result.item.artifact_version),
                 number=request.number,
-                says=found.outcome.sentence,
-                was_waived=before == GateVerdict.WAIVED and not found.exceeds_waiver,
-                is_no=found.outcome.outcome == GateVerdict.FAIL,
+                says=result.outcome.sentence,
+                was_waived=previous == GateVerdict.WAIVED and not result.exceeds_waiver,
+                is_no=result.outcome.outcome == GateVerdict.FAIL,
+                last_report_at=max((report.added_at for report in result.sources), default=None),
             )

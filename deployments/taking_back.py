@@ -1,6 +1,7 @@
-"""The way back from what failed its verification, where policy lets the portal ask for it.
+"""Submit an automatic rollback request after failed verification, if the policy enables it.
 
-It is a rollback as any other: policy decides who signs it, a freeze holds it, and it pins the environment.
+It is an ordinary rollback: the policy decides who approves it, a freeze blocks it, and it pins the
+environment.
 """
 
 from catalog.errors import AlreadyExists, DomainError, WrongMoment
@@ -13,10 +14,10 @@ from releases.models import ChangeKind, ChangeRequest, Release
 
 
 def take_back_what_failed(deployment_id: int) -> None:
-    """Ask for what is approved there to stay, once; a repeated call finds that asked for."""
+    """Submit a rollback request to the approved release. Idempotent."""
     due = Deployment.objects.filter(is_to_take_back=True)
-    along = ("change_request__release", "environment__project")
-    deployment = due.select_related(*along).filter(pk=deployment_id).first()
+    related = ("change_request__release", "environment__project")
+    deployment = due.select_related(*related).filter(pk=deployment_id).first()
     if deployment is None:
         return
     failed, environment = deployment.change_request, deployment.environment
@@ -26,25 +27,25 @@ def take_back_what_failed(deployment_id: int) -> None:
                 _release_before(failed),
                 environment,
                 kind=ChangeKind.ROLLBACK,
-                reason=f"{failed.label} was taken back. {deployment.reason}"[:4000],
+                reason=f"{failed.label} was rolled back automatically. {deployment.reason}"[:4000],
                 takes_back=failed,
                 by=the_portal(),
             )
     except AlreadyExists:
-        pass  # a worker that was killed, or a person, was faster
-    except DomainError as refusal:
-        no_way_back(deployment_id, why=refusal.sentence)
+        pass  # a user or an earlier worker already submitted it
+    except DomainError as error:
+        no_way_back(deployment_id, why=error.sentence)
     due.filter(pk=deployment_id).update(is_to_take_back=False)
 
 
 def _release_before(failed: ChangeRequest) -> Release:
-    """Return what is approved there to stay.
+    """Return the release to roll back to.
 
     Raises:
-        WrongMoment: there is nothing, or nothing else than what failed.
+        WrongMoment: there is none, or it has the same content as the failed release.
     """
     items = failed.release.items.values_list("artifact_version__artifact__name", flat=True)
     release = release_of_now(failed.environment, set(items))
     if release.content_digest == failed.release.content_digest:
-        raise WrongMoment(f"What ran there before is the same: release {release.version}.")
+        raise WrongMoment(f"The previous release, {release.version}, has the same content.")
     return release

@@ -1,4 +1,4 @@
-"""Whether a target may change now."""
+"""Lock a deployment target for changes."""
 
 from catalog.locking import locked
 from catalog.models import Environment
@@ -7,26 +7,26 @@ from deployments.models import Deployment, Target
 
 
 def lock_target(environment: Environment) -> Target:
-    """Return the environment's target with its environment's row locked, as a claim locks it.
+    """Lock the environment's row, as claiming a deployment does, and return its target.
 
     Raises:
-        TargetRefused: the environment has none.
+        TargetRefused: the environment has no target.
     """
     environment = locked(environment)
     target = Target.objects.filter(environment=environment).first()
     if target is None:
         raise TargetRefused(
-            f"{environment} has no target yet. Set how it is reached, then bind artifacts."
+            f"{environment} has no deployment target. Configure one before you bind artifacts."
         )
     target.environment = environment
     return target
 
 
 def refuse_while_carried_out(environment: Environment) -> None:
-    """Refuse while a deployment is unfinished: it relies on the target it began with.
+    """Require that no deployment is in progress, because it depends on the current target.
 
     Raises:
-        BeingCarriedOut: one is.
+        BeingCarriedOut: a deployment is in progress.
     """
     unfinished = (
         Deployment.objects.unfinished()
@@ -36,6 +36,6 @@ def refuse_while_carried_out(environment: Environment) -> None:
     )
     if unfinished is not None:
         raise BeingCarriedOut(
-            f"{unfinished.change_request.label} is being carried out on {environment}; the target "
-            "can be changed when that has ended."
+            f"Cannot change the target while {unfinished.change_request.label} is being deployed "
+            f"to {environment}. Try again when the deployment has ended."
         )

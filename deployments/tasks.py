@@ -1,4 +1,4 @@
-"""What workers do for deployments: find, call, decide nothing."""
+"""Celery tasks for deployments. They only dispatch; the logic is in the functions they call."""
 
 from functools import partial
 from typing import Any
@@ -8,7 +8,7 @@ from django.db.models import Q
 
 from audit.origin import Origin, coming_from
 from catalog.models import Environment
-from catalog.nudges import nudge as nudge_again
+from catalog.nudges import nudge as enqueue_task
 from catalog.workers.outside_calls import call_outside
 from deployments.actions.give_up_waiting import give_up_waiting
 from deployments.actions.judge_what_runs import judge_what_runs
@@ -32,35 +32,35 @@ from releases.queue import CARRY_OUT, DRY_RUN, JUDGE_VERSION, nudge_dry_run
 
 @shared_task(name=CARRY_OUT, bind=True, acks_late=True)
 def carry_out(self: Any, number: int) -> None:
-    """Carry out a change request, or go on with one. A repeated or late message does no harm."""
+    """Start or continue a change request's deployment. Duplicate and late messages are harmless."""
     turn = partial(carry_out_change_request, worker=self.request.hostname or "worker")
     call_outside(deployment_endpoint(number), turn, number)
 
 
 @shared_task(name=DRY_RUN, soft_time_limit=90)
 def dry_run(number: int) -> None:
-    """Ask a target whether it would take a change request, if that is due."""
+    """Run a change request's dry run if it is due."""
     endpoint = target_endpoint(Q(environment__change_requests=number))
     call_outside(endpoint, dry_run_of_change_request, number)
 
 
 @shared_task(name=TEST, soft_time_limit=90)
 def answer_target_test(target_id: int) -> None:
-    """Test a target, if somebody wants to know."""
+    """Run a target's pending connection test."""
     # A test also probes the hosts of the target's checks, so it must not count against the target's limit.
     call_outside(f"test:{target_endpoint(Q(pk=target_id))}", answer_test, target_id)
 
 
 @shared_task(name=TAKE_BACK, soft_time_limit=60)
 def take_back(deployment_id: int) -> None:
-    """Ask for the way back from what failed its verification, if nobody has."""
+    """Submit the automatic rollback request for a deployment that failed verification."""
     with coming_from(Origin("worker")):
         take_back_what_failed(deployment_id)
 
 
 @shared_task(name=JUDGE_VERSION, soft_time_limit=60)
 def judge_version(artifact_version_id: int) -> None:
-    """See whether gates still let through what runs of a version."""
+    """Re-evaluate the gates in every environment to which the version has been deployed."""
     with coming_from(Origin("worker")):
         for environment_id in ever_put(artifact_version_id):
             judge_what_runs(environment_id)
@@ -68,7 +68,7 @@ def judge_version(artifact_version_id: int) -> None:
 
 @shared_task(name="deployments.judge_everything", soft_time_limit=1500)
 def judge_everything() -> None:
-    """See to what no report tells: waivers that ended, and nudges that were lost."""
+    """Re-evaluate the gates in all environments, to catch expired waivers and lost messages."""
     with coming_from(Origin("worker")):
         for environment_id in Environment.objects.in_use().values_list("pk", flat=True):
             judge_what_runs(environment_id)
@@ -76,9 +76,9 @@ def judge_everything() -> None:
 
 @shared_task(name="deployments.sweep", soft_time_limit=60)
 def sweep() -> None:
-    """Find what no worker is busy with: lost nudges, silent workers, due tries, overdue reports."""
+    """Recover stalled work: lost messages, expired leases, due retries and overdue results."""
     with coming_from(Origin("worker")):
-        # A worker that lives renews its lease within that time.
+        # A live worker renews its lease within this time.
         Deployment.objects.from_a_later_clock().update(lease_until=lease_end(), try_again_at=None)
         for number in forgotten():
             nudge(number)
@@ -89,6 +89,6 @@ def sweep() -> None:
         ):
             nudge_to_take_back(deployment_id)
         for target_id in TargetTest.objects.forgotten().values_list("pk", flat=True):
-            nudge_again(TEST, target_id)
+            enqueue_task(TEST, target_id)
         for deployment_id in Deployment.objects.overdue().values_list("pk", flat=True):
             give_up_waiting(deployment_id)

@@ -1,4 +1,7 @@
-"""Test a target: can the portal work there? A worker asks, since nobody may wait for a cluster."""
+"""Run connection tests for deployment targets.
+
+They run in a worker, so that no request waits for a cluster.
+"""
 
 import time
 from typing import Any, Final
@@ -17,18 +20,18 @@ from deployments.executors.work import plain
 from deployments.models import Target, TargetAnswer, TargetTest
 
 _TRYING: Final = 20.0
-"""Seconds in which checks are begun."""
+"""No further checks are started after this many seconds."""
 TEST: Final = "deployments.test_target"
 
 log = structlog.get_logger(__name__)
 
 
 def want_test(target: Target, *, prepare: bool = False) -> None:
-    """Let a worker test the target, and prepare it, after the commit of the present transaction."""
+    """Queue a connection test to run after the current transaction commits."""
     if not executor_of(target).is_testable:
         TargetTest.objects.filter(target=target).delete()
         return
-    anew = {
+    pending_fields = {
         "asked_at": timezone.now(),
         "prepares": prepare,
         "result": TargetAnswer.WAITING,
@@ -36,52 +39,52 @@ def want_test(target: Target, *, prepare: bool = False) -> None:
         "workloads": [],
         "checks": [],
     }
-    TargetTest.objects.update_or_create(target=target, defaults=anew)
+    TargetTest.objects.update_or_create(target=target, defaults=pending_fields)
     nudges.nudge(TEST, target.pk)
 
 
 def _tried(target: Target) -> list[dict[str, str]]:
-    """Ask each check once, so that somebody sees what its query or address says before it decides."""
-    tried: list[dict[str, str]] = []
-    until = time.monotonic() + _TRYING
-    for wanted in CHECKS.of(target):
-        look = Look(Outcome.INCONCLUSIVE, "It was not tried: those before took too long.")
-        if time.monotonic() < until:
-            look = _look(target, wanted)
-        said = {"outcome": str(look.outcome), "sentence": plain(look.sentence)}
-        tried.append({"name": title_of(wanted), **said})
-    return tried
+    """Probe each post-deploy check once, so that users can try its settings before deploying."""
+    results: list[dict[str, str]] = []
+    deadline = time.monotonic() + _TRYING
+    for config in CHECKS.of(target):
+        result = Look(Outcome.INCONCLUSIVE, "Skipped because earlier checks took too long.")
+        if time.monotonic() < deadline:
+            result = _look(target, config)
+        fields = {"outcome": str(result.outcome), "sentence": plain(result.sentence)}
+        results.append({"name": title_of(config), **fields})
+    return results
 
 
-def _look(target: Target, wanted: Wanted) -> Look:
+def _look(target: Target, config: Wanted) -> Look:
     try:
-        return known_checks()[wanted["kind"]].look(wanted, target.environment, timezone.now())
+        return known_checks()[config["kind"]].look(config, target.environment, timezone.now())
     except SoftTimeLimitExceeded:
-        return Look(Outcome.INCONCLUSIVE, "It took too long.")
+        return Look(Outcome.INCONCLUSIVE, "The check timed out.")
     except Exception as error:
         log.exception("check_stumbled", target=target.pk)
-        return Look(Outcome.INCONCLUSIVE, f"Gatehouse stumbled over a {type(error).__name__}.")
+        return Look(Outcome.INCONCLUSIVE, f"An internal error occurred ({type(error).__name__}).")
 
 
 def answer_test(target_id: int) -> None:
-    """Ask the target and write down what it said, unless somebody wants another answer by then."""
+    """Run the pending test and store its result, unless a newer test has been requested since."""
     test = TargetTest.objects.filter(pk=target_id, result=TargetAnswer.WAITING).first()
     if test is None:
         return
     target = Target.objects.select_related("cluster", "environment").get(pk=target_id)
-    answer: dict[str, Any] = {"workloads": []}
+    fields: dict[str, Any] = {"workloads": []}
     try:
-        tested = executor_of(target).test(target, prepare=test.prepares)
-    except DefiniteNo as refusal:
-        answer |= {"result": TargetAnswer.REFUSED, "sentence": refusal.sentence}
-    except NoAnswer as silence:
-        answer |= {"result": TargetAnswer.NO_ANSWER, "sentence": silence.sentence}
+        result = executor_of(target).test(target, prepare=test.prepares)
+    except DefiniteNo as rejected:
+        fields |= {"result": TargetAnswer.REFUSED, "sentence": rejected.sentence}
+    except NoAnswer as unavailable:
+        fields |= {"result": TargetAnswer.NO_ANSWER, "sentence": unavailable.sentence}
     except Exception as error:
         log.exception("target_test_stumbled", target=target_id)
-        sentence = f"Gatehouse stumbled over a {type(error).__name__}."
-        answer |= {"result": TargetAnswer.NO_ANSWER, "sentence": sentence}
+        message = f"An internal error occurred ({type(error).__name__})."
+        fields |= {"result": TargetAnswer.NO_ANSWER, "sentence": message}
     else:
-        found = [vars(each) for each in tested.workloads]
-        answer = {"result": TargetAnswer.READY, "sentence": tested.sentence, "workloads": found}
-    answer["checks"] = _tried(target)
-    TargetTest.objects.filter(pk=target_id, asked_at=test.asked_at).update(**answer)
+        workloads = [vars(workload) for workload in result.workloads]
+        fields = {"result": TargetAnswer.READY, "sentence": result.sentence, "workloads": workloads}
+    fields["checks"] = _tried(target)
+    TargetTest.objects.filter(pk=target_id, asked_at=test.asked_at).update(**fields)

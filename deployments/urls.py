@@ -1,4 +1,4 @@
-"""Pages of the app."""
+"""Page routes for deployments."""
 
 from django.urls import URLPattern, URLResolver, path
 

@@ -34,7 +34,7 @@ def judge_what_runs(environment_id: int) -> None:
         gate = failing.get(location)
         if gate is None:
             close_finding(finding, "The gate passes again, or the version is no longer deployed.")
-        elif gate.is_no and finding.facts.get("says") != gate.says:
+        elif gate.is_no and gate.has_changed_since(finding):
             close_finding(unresolved.pop(location), "The gate's result has changed.")
         elif finding.accepted_until is not None and finding.accepted_until <= now:
             open_again(finding)

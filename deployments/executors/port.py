@@ -1,9 +1,9 @@
-"""The port to whoever does the work, and everything else that differs between them.
+"""The executor interface.
 
-An executor says beforehand which steps it will take, then takes those that are not done yet. It may be
-asked again at any time, by another worker, after a crash: every step is idempotent or finds out how far
-it got. It writes only through :class:`~deployments.executors.work.Work`, which refuses a worker that has
-lost its lease, and it holds no transaction while somebody else is being asked.
+An executor lists its steps in advance, then runs those that are not complete. Any worker may call
+it again at any time, including after a crash, so every step must be idempotent or resumable. It
+writes only through :class:`~deployments.executors.work.Work`, which rejects a worker that has lost
+its lease, and holds no transaction during external calls.
 
 An executor never sleeps or polls in a loop. A step that has to wait calls ``Work.suspend``.
 """
@@ -25,7 +25,7 @@ Document = dict[str, Any]
 
 
 class DefiniteNo(Exception):
-    """The target said no, or what runs is not what was approved. Asking again cannot help."""
+    """The target rejected the change, or verification failed. Retrying cannot help."""
 
     def __init__(self, sentence: str) -> None:
         super().__init__(sentence)
@@ -33,7 +33,7 @@ class DefiniteNo(Exception):
 
 
 class NoAnswer(Exception):
-    """Nobody could tell: no answer, or one that says "not now". Asking again may help."""
+    """The target did not respond, or is temporarily unavailable. Retrying may help."""
 
     def __init__(self, sentence: str) -> None:
         super().__init__(sentence)
@@ -42,7 +42,7 @@ class NoAnswer(Exception):
 
 @dataclass(frozen=True)
 class PlannedStep:
-    """A step that the page shows before it begins."""
+    """A step that is displayed before it starts."""
 
     verb: StepVerb
     title: str
@@ -52,26 +52,26 @@ class PlannedStep:
 
 @dataclass(frozen=True)
 class Done:
-    """Everything is carried out and verified; ``what`` says so in words."""
+    """All steps are complete. ``what`` summarizes the result."""
 
     what: str
 
 
 @dataclass(frozen=True)
 class Waits:
-    """Somebody outside has been told, or must be asked, and will report."""
+    """The deployment waits for a user or an external system to report the result."""
 
 
 @dataclass(frozen=True)
 class Later:
-    """Nothing can be done before that moment: the worker does something else meanwhile."""
+    """The deployment is suspended until ``at``, and the worker is freed."""
 
     at: datetime
 
 
 @dataclass(frozen=True)
 class FoundWorkload:
-    """A container that runs there, to which an artifact could be bound."""
+    """A container in the target that an artifact could be bound to."""
 
     kind: str
     name: str
@@ -81,29 +81,29 @@ class FoundWorkload:
 
 @dataclass(frozen=True)
 class Tested:
-    """The target can be worked with; the sentence says what was seen."""
+    """The result of a successful connection test."""
 
     sentence: str
     workloads: Sequence[FoundWorkload] = ()
 
 
 class Executor(ABC):
-    """One way in which environments are reached.
+    """Deploys to one kind of target.
 
     Attributes:
-        kind: how rows, clients and signed statements name it, so it never changes.
-        title: how people read it.
-        help: what it does, for whoever chooses one.
-        adverb: how something was carried out, as part of a sentence: "by hand".
-        position: where it stands in lists.
-        fields: what its targets have besides the kind and the time limit.
-        longest_seconds: the most that a target may allow an attempt.
-        usual_seconds: what a target allows unless it says otherwise.
-        binds_workloads: whether artifacts are bound to workloads that run them.
-        compares_digests: whether it compares what runs with what was approved.
-        is_attested: whether a person says how it went.
-        has_dry_run: whether the target can be asked if it would take a release.
-        is_testable: whether it can be asked before there is one.
+        kind: the stable identifier used in the database, the API and approval statements.
+        title: the display name.
+        help: a short description for the target form.
+        adverb: a phrase that completes "deployed …", such as "manually".
+        position: the sort order in lists.
+        fields: the target's fields, other than the kind and the timeout.
+        longest_seconds: the maximum timeout.
+        usual_seconds: the default timeout.
+        binds_workloads: whether artifacts are bound to workloads.
+        compares_digests: whether it compares running digests with the approved ones.
+        is_attested: whether a user reports the result.
+        has_dry_run: whether it supports dry runs.
+        is_testable: whether it supports connection tests.
     """
 
     kind: str
@@ -120,39 +120,39 @@ class Executor(ABC):
     has_dry_run: bool = False
     is_testable: bool = False
 
-    # ── the target, and what is signed about it ──────────────────────────────────────────────────
+    # Target settings and the approval statement
 
-    def check(self, target: Target) -> None:  # noqa: B027 -- many have nothing to add
-        """Refuse a target whose fields fit one by one, but not together or not here.
+    def check(self, target: Target) -> None:  # noqa: B027 -- optional hook
+        """Validate the target as a whole, after its individual fields.
 
         Raises:
-            TargetRefused: with the field.
+            TargetRefused: a field is invalid.
         """
 
     @abstractmethod
     def in_words(self, target: Target) -> str:
-        """Return how the environment is reached, as part of the log's sentence. It names no secret."""
+        """Describe the target as a phrase for the audit log. It must not contain secrets."""
 
     def signed(self, target: Target) -> Document:
-        """Return what the signed statement says besides the kind, the revision and the time limit.
+        """Return the target's fields for the approval statement, other than kind, revision and timeout.
 
-        What was signed stands: a member that is added later may only appear where it is set.
+        A field added later must appear only when it is set, so that existing approvals stay valid.
         """
         return {}
 
     @abstractmethod
     def signed_in_words(self, signed: Mapping[str, Any]) -> str:
-        """Return what a statement, however old, says about the target."""
+        """Describe the target in an approval statement of any age."""
 
     def obstacles(self, versions: Sequence[ArtifactVersion], target: Target) -> list[str]:
-        """Return a sentence per reason for which these cannot be deployed there, known before anybody signs.
+        """Return the reasons why the versions cannot be deployed, as far as they are known before approval.
 
-        Called inside a transaction: ask nobody outside.
+        Called inside a transaction, so it must not make external calls.
         """
         return []
 
     def allowed(self, target: Target) -> timedelta:
-        """Return how long an attempt may take."""
+        """Return the deployment timeout."""
         return timedelta(seconds=target.timeout_seconds)
 
     def endpoint(self, target: Target) -> str:
@@ -160,52 +160,51 @@ class Executor(ABC):
         return f"environment:{target.environment_id}"
 
     def test(self, target: Target, *, prepare: bool = False) -> Tested:
-        """Ask, without any effect, whether the portal can reach the target and work there. A worker does it.
+        """Test the connection to the target. Runs in a worker, without side effects by default.
 
         Args:
-            target: how the environment is reached.
-            prepare: whether an empty place that is missing is to be made, as somebody asked.
+            prepare: create missing resources, such as the namespace.
 
         Raises:
-            DefiniteNo: something is missing.
-            NoAnswer: nobody could tell.
+            DefiniteNo: a resource or permission is missing.
+            NoAnswer: the target did not respond.
         """
         raise NotImplementedError
 
     def dry_run(self, change_request: ChangeRequest, target: Target) -> str:
-        """Ask the target, without any effect, whether it would take the change. Return what it said.
+        """Check, without side effects, that the target would accept the change. Return a summary.
 
-        A worker does it, before people are asked to sign.
+        Runs in a worker before approvals are requested.
 
         Raises:
-            DefiniteNo: it would refuse.
-            NoAnswer: nobody could tell; ask again later.
+            DefiniteNo: the target would reject the change.
+            NoAnswer: the target did not respond.
         """
         raise NotImplementedError
 
-    # ── carrying out ─────────────────────────────────────────────────────────────────────────────
+    # Deploying
 
     @abstractmethod
     def steps(self, change_request: ChangeRequest, target: Target) -> list[PlannedStep]:
-        """Say what will be done, in order. Called inside a transaction: ask nobody outside."""
+        """Return the steps in order. Called inside a transaction, so it must not make external calls."""
 
     @abstractmethod
     def advance(self, work: Work) -> Done | Waits | Later:
-        """Do everything that is not done yet.
+        """Run the remaining steps.
 
         Raises:
-            DefiniteNo: it cannot be done; what was begun must be put back.
-            NoAnswer: nobody could tell; ask again later.
+            DefiniteNo: the deployment failed and must be rolled back.
+            NoAnswer: the target did not respond. The call is retried.
             Suspended: a step has to wait.
-            LeaseLost: another worker does it now.
+            LeaseLost: another worker holds the lease.
         """
 
     def put_back(self, work: Work) -> list[str]:
-        """Undo what was done, as far as that can be, and return the sentences about what could not be.
+        """Roll back as much as possible, and return an error message for each part that failed.
 
         Raises:
-            NoAnswer: nobody could tell; ask again later.
+            NoAnswer: the target did not respond. The call is retried.
             Suspended: a step has to wait.
-            LeaseLost: another worker does it now.
+            LeaseLost: another worker holds the lease.
         """
         return []

@@ -1,4 +1,4 @@
-"""Finds the executors: every folder here is one."""
+"""Discover the executors in this package's subpackages."""
 
 from functools import cache
 
@@ -12,26 +12,31 @@ from deployments.models import Target
 
 @cache
 def known_executors() -> dict[str, Executor]:
-    """Return every executor by its kind, in the order of lists."""
-    found = [module.EXECUTOR for module in load_subpackage_modules(executors, "executor")]
-    return {each.kind: each for each in sorted(found, key=lambda each: each.position)}
+    """Return the executors by kind, in display order."""
+    loaded = [module.EXECUTOR for module in load_subpackage_modules(executors, "executor")]
+    return {
+        executor.kind: executor
+        for executor in sorted(loaded, key=lambda executor: executor.position)
+    }
 
 
 def executor_of(target: Target) -> Executor:
-    """Return who does the work for this target."""
+    """Return the target's executor."""
     return executor_named(target.executor)
 
 
 def executor_named(kind: str) -> Executor:
-    """Return the executor of a kind, also of one that this version does not have."""
+    """Return the executor for a kind, or a placeholder if it is not installed."""
     return known_executors().get(kind) or UnknownExecutor(kind)
 
 
 def choices() -> list[tuple[str, str]]:
-    """Return the kinds with their titles."""
-    return [(each.kind, each.title) for each in known_executors().values()]
+    """Return ``(kind, title)`` pairs for a choice field."""
+    return [(executor.kind, executor.title) for executor in known_executors().values()]
 
 
 def target_fields() -> dict[str, TargetField]:
-    """Return the fields of all targets by name. Executors may share one."""
-    return {each.name: each for executor in known_executors().values() for each in executor.fields}
+    """Return the fields of all executors by name. Executors may share a field."""
+    return {
+        field.name: field for executor in known_executors().values() for field in executor.fields
+    }

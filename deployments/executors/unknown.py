@@ -1,4 +1,4 @@
-"""A kind that this version does not have: another one wrote it, into a target or into what was signed."""
+"""A placeholder for an executor kind that is stored in a target or statement but is not installed."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -11,7 +11,7 @@ from releases.models import ChangeRequest
 
 
 class UnknownExecutor(Executor):
-    """Carries nothing out, and says so before anybody signs."""
+    """Deploys nothing, and blocks change requests before they are approved."""
 
     help = ""
     position = 0
@@ -21,19 +21,19 @@ class UnknownExecutor(Executor):
         self.kind = self.title = kind
         self.adverb = f"by {kind}"
         self._sentence = (
-            f"This version of Gatehouse has no executor {kind!r}. Set the environment's target again, or "
-            "run the version that has it."
+            f"This version of Gatehouse has no executor {kind!r}. Edit the deployment target, or "
+            "run a version that includes the executor."
         )
 
     def in_words(self, target: Target) -> str:
         return self.adverb
 
     def signed_in_words(self, signed: Mapping[str, Any]) -> str:
-        """Name it; its members are in the statement itself."""
+        """Return only the kind and revision. The statement itself has the other fields."""
         return f"{self.adverb}, revision {signed['revision']}"
 
     def obstacles(self, versions: Sequence[ArtifactVersion], target: Target) -> list[str]:
-        """Nobody shall sign for it."""
+        """Block every change request."""
         return [self._sentence]
 
     def steps(self, change_request: ChangeRequest, target: Target) -> list[PlannedStep]:

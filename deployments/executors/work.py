@@ -1,7 +1,7 @@
-"""A deployment in the hands of one worker: the lease, and the steps as they are written down.
+"""An executor's handle on a deployment: its lease and its stored steps.
 
-Every write happens in a short transaction that first locks the deployment and looks whether the lease
-is still ours (fencing). A worker that was asleep for too long stops there with :class:`LeaseLost`.
+Every write runs in a short transaction that locks the deployment and checks the lease (fencing). A
+worker that has lost the lease stops there with :class:`LeaseLost`.
 """
 
 import time
@@ -35,12 +35,14 @@ from releases.models import ChangeRequest
 from releases.states import ChangeRequestState
 
 LONGEST_SENTENCE = 2000
-"""Characters: what a cluster or an executor says is cut there, so that an event always fits its entry."""
+"""Messages from clusters and executors are truncated, so that an event always fits in an audit entry."""
 
 
 STOP_SEEN_WITHIN = 5.0
-"""Seconds until a bar or a freeze stops what only waits; before anything outside is changed it is asked for
-each time."""
+"""The maximum delay before a waiting step notices a quarantine or freeze.
+
+External changes always check first.
+"""
 
 
 MIN_POLL_INTERVAL = timedelta(seconds=0.2)
@@ -58,7 +60,7 @@ class Suspended(Exception):
 
 
 class MayNotGoOn(Exception):
-    """It may not arrive any more, such as a release that was found to be bad: what ran before is put back."""
+    """The deployment must stop and roll back, for example because its release was quarantined."""
 
     def __init__(self, sentence: str) -> None:
         super().__init__(sentence)
@@ -66,7 +68,7 @@ class MayNotGoOn(Exception):
 
 
 class StoppedByFreeze(MayNotGoOn):
-    """A freeze began that takes back what is under way."""
+    """A freeze has started that rolls back deployments in progress."""
 
 
 class OutcomeUnknown(Exception):
@@ -74,7 +76,7 @@ class OutcomeUnknown(Exception):
 
 
 def lease_end() -> datetime:
-    """Return until when a lease that is given now holds."""
+    """Return the expiry time of a lease acquired now."""
     return timezone.now() + timedelta(seconds=settings.CARRY_OUT_LEASE_SECONDS)
 
 
@@ -91,18 +93,18 @@ def poll_interval(waited: timedelta) -> timedelta:
     return min(max(waited / 3, fair_share, MIN_POLL_INTERVAL), longest)
 
 
-def plain(sentence: str) -> str:
-    """Return the words of somebody outside as they can be stored and shown."""
-    cleaned = sentence.encode("utf-8", "replace").decode().replace("\x00", "").strip()
+def plain(message: str) -> str:
+    """Clean and truncate an external message so that it can be stored and displayed."""
+    cleaned = message.encode("utf-8", "replace").decode().replace("\x00", "").strip()
     return cleaned if len(cleaned) <= LONGEST_SENTENCE else f"{cleaned[:LONGEST_SENTENCE]}…"
 
 
 class Work:
-    """What an executor reads and writes while it has the lease.
+    """The state that an executor reads and writes while it holds the lease.
 
     Attributes:
-        deployment: as it was when the work was taken up.
-        steps: in order; kept up to date by the writes below.
+        deployment: the row as it was when claimed.
+        steps: the steps in order, updated by this object's methods.
         is_resumed: whether an earlier turn started the deployment.
     """
 
@@ -116,12 +118,12 @@ class Work:
 
     @property
     def change_request(self) -> ChangeRequest:
-        """What is carried out."""
+        """The change request being deployed."""
         return self.deployment.change_request
 
     @cached_property
     def target(self) -> Target:
-        """How the environment is reached; it cannot change while the deployment is unfinished."""
+        """The deployment target. It cannot change while the deployment is in progress."""
         return Target.objects.select_related("cluster", "environment__project").get(
             environment_id=self.deployment.environment_id
         )
@@ -133,25 +135,25 @@ class Work:
 
     @property
     def has_changed_something(self) -> bool:
-        """Whether something was applied, or may have been: its answer was not seen."""
-        perhaps = (StepState.DONE, StepState.RUNNING)
-        return any(step.verb == StepVerb.APPLY and step.state in perhaps for step in self.steps)
+        """Whether an apply has succeeded or has an unknown result."""
+        states = (StepState.DONE, StepState.RUNNING)
+        return any(step.verb == StepVerb.APPLY and step.state in states for step in self.steps)
 
     def step(self, verb: StepVerb) -> DeploymentStep:
-        """Return the only step of this verb."""
+        """Return the only step of this type."""
         return next(step for step in self.steps if step.verb == verb)
 
     def open(self, verb: StepVerb) -> list[DeploymentStep]:
-        """Return the steps of this verb that are not done yet."""
+        """Return the incomplete steps of this type."""
         return [step for step in self.steps if step.verb == verb and step.is_open]
 
-    # ── the lease ────────────────────────────────────────────────────────────────────────────────
+    # The lease
 
     def still_leased(self, deployment: Deployment) -> Deployment:
-        """Return the row, which the caller has locked, if it is still ours.
+        """Return the locked row if this worker still holds its lease.
 
         Raises:
-            LeaseLost: it is not.
+            LeaseLost: another worker holds the lease.
         """
         if deployment.lease_holder != self.holder or deployment.state != DeploymentState.RUNNING:
             raise LeaseLost(f"{self.holder} no longer holds deployment {deployment.pk}.")
@@ -159,10 +161,10 @@ class Work:
 
     @contextmanager
     def leased(self) -> Iterator[Deployment]:
-        """Open a short transaction in which the deployment is locked and ours, and renew the lease.
+        """Open a short transaction that locks the deployment and renews the lease.
 
         Raises:
-            LeaseLost: another worker holds it.
+            LeaseLost: another worker holds the lease.
         """
         with transaction.atomic(durable=True):
             rows = Deployment.objects.select_for_update(of=("self",), no_key=True)
@@ -173,10 +175,10 @@ class Work:
         self._kept = time.monotonic()
 
     def confirm(self) -> None:
-        """Make sure, right before something outside is changed, that it is still ours to change.
+        """Check the lease, quarantines and freezes immediately before an external change.
 
         Raises:
-            MayNotGoOn: nobody should change it so.
+            MayNotGoOn: the deployment must stop.
         """
         with self.leased():
             self._refuse_to_go_on()
@@ -197,21 +199,21 @@ class Work:
             )
 
     def _refuse_to_go_on(self, *, within: float = 0.0) -> None:
-        """Refuse to go on with what was barred meanwhile, or where a freeze began that takes it back.
+        """Stop the deployment if its content was quarantined, or a freeze with rollback has started.
 
         Args:
-            within: an answer of so many seconds ago is good enough.
+            within: reuse a result that is at most this many seconds old.
         """
         if self.deployment.reason or time.monotonic() - self._seen_free < within:
-            return  # on the way back, or asked just now
-        barred = standing(bars_on(self.change_request.release, self._versions))
-        if barred:
-            raise MayNotGoOn(" ".join(f"{each.plain}." for each in barred))
+            return  # already rolling back, or checked recently
+        quarantines = standing(bars_on(self.change_request.release, self._versions))
+        if quarantines:
+            raise MayNotGoOn(" ".join(f"{quarantine.plain}." for quarantine in quarantines))
         now = timezone.now()
-        for each in calendar_for(self.change_request, at=now).holding(now):
-            if each.puts_back:
+        for restriction in calendar_for(self.change_request, at=now).holding(now):
+            if restriction.puts_back:
                 raise StoppedByFreeze(
-                    f"The freeze {each.entry.name} began, which takes changes back."
+                    f"The freeze {restriction.entry.name} started, and it rolls back deployments in progress."
                 )
         self._seen_free = time.monotonic()
 
@@ -220,14 +222,14 @@ class Work:
         return list(self.change_request.release.artifact_versions.select_related("artifact"))
 
     def keep(self) -> None:
-        """Renew the lease when a third of it is gone. Call it between calls to an outside system."""
+        """Renew the lease once a third of it has elapsed. Call this between external requests."""
         if time.monotonic() - self._kept > settings.CARRY_OUT_LEASE_SECONDS / 3:
             self.confirm()
 
-    # ── the steps ────────────────────────────────────────────────────────────────────────────────
+    # Steps
 
     def begin(self, step: DeploymentStep) -> None:
-        """Show that a step is being done. A resumed step checks for a quarantine or freeze here."""
+        """Mark a step as running. A resumed step checks for a quarantine or freeze here."""
         with self.leased():
             self._refuse_to_go_on(within=STOP_SEEN_WITHIN)
             step.state = StepState.RUNNING
@@ -235,7 +237,7 @@ class Work:
             step.save(update_fields=["state", "started_at"])
 
     def say(self, step: DeploymentStep, sentence: str) -> None:
-        """Show how far it is; written only when that has changed."""
+        """Update the step's progress message if it has changed."""
         if plain(sentence) == step.sentence:
             self.keep()
             return
@@ -245,7 +247,7 @@ class Work:
             step.save(update_fields=["sentence"])
 
     def remember(self, step: DeploymentStep, **facts: Any) -> None:
-        """Write down what whoever goes on with the step must know."""
+        """Store values that are needed to resume the step."""
         with self.leased():
             step.record = step.record | facts
             step.save(update_fields=["record"])
@@ -291,7 +293,7 @@ class Work:
         raise Suspended(now + (delay if at_most is None else min(delay, at_most)))
 
     def ask(self, step: DeploymentStep, event: EventName, **facts: Any) -> None:
-        """Ask people, once: the event is about the change request, and tells them."""
+        """Record an event on the change request that notifies users, at most once per step."""
         if "asked" in step.record:
             return
         with self.leased():
@@ -308,7 +310,7 @@ class Work:
         keep_in_mind: dict[str, Any] | None = None,
         **facts: Any,
     ) -> None:
-        """Close a step, with its event; the target answered, so the count of tries begins anew."""
+        """Complete a step, record its event, and reset the deployment's retry count."""
         with self.leased() as deployment:
             self._close(step, StepState.DONE, sentence)
             step.record = step.record | (keep_in_mind or {})
@@ -320,7 +322,7 @@ class Work:
                 record(event, subject=deployment, by=the_portal(), **facts)
 
     def failed(self, step: DeploymentStep, sentence: str) -> None:
-        """Close a step that was refused while the others go on."""
+        """Mark one step as failed without ending the deployment."""
         with self.leased():
             self._close(step, StepState.FAILED, sentence)
             step.save()
@@ -332,7 +334,7 @@ class Work:
         step.finished_at = timezone.now()
 
     def everything_is_rolled_out(self) -> None:
-        """Move the change request on to being verified, once."""
+        """Move the change request to the verifying state. Idempotent."""
         with transaction.atomic(durable=True):
             deployment = Deployment.objects.lock_with_request(self.deployment.pk)
             self.still_leased(deployment)

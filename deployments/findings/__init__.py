@@ -1,1 +1,1 @@
-"""What is wrong about what runs: a file in ``kinds`` is one sort of finding, and nothing else lists them."""
+"""Findings about the live state of environments. Each module in ``kinds`` defines one kind."""

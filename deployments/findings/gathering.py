@@ -1,4 +1,4 @@
-"""Put together what the kinds of finding look at."""
+"""Load the data that finding detectors need."""
 
 from catalog.models import Environment
 from deployments.executors.kubernetes.place import SIDECARS
@@ -9,7 +9,7 @@ from deployments.running import runs_in
 
 
 def situation_in(environment: Environment, target: Target, observation: Observation) -> Situation:
-    """Return it; three queries."""
+    """Return the detection context for an environment. Runs three queries."""
     bindings = WorkloadBinding.objects.filter(target=target).select_related("artifact")
     others = WorkloadBinding.objects.filter(
         target__cluster=target.cluster_id, target__namespace=target.namespace

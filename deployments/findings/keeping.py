@@ -1,4 +1,4 @@
-"""Open and close findings by themselves. Called inside of an action that has locked the environment."""
+"""Open and resolve findings automatically. Called inside an action that has locked the environment."""
 
 from datetime import datetime
 from typing import Any, Final
@@ -20,66 +20,70 @@ from models_registry.models import Finding
 from releases.models import ChangeRequest
 
 MOST_AT_ONCE: Final = 100
-"""Findings that one transaction opens, the most telling first: the next change waits for no thousand."""
+"""The limit per transaction, highest priority first, so that the environment is not locked for long."""
 
 
 def keep_findings(
-    environment: Environment, target: Target, observation: Observation, waiting: Waiting
+    environment: Environment, target: Target, observation: Observation, pending: Waiting
 ) -> None:
-    """Let the environment's findings be what is wrong now.
+    """Update the environment's findings to match an observation.
 
-    While something is carried out there everything may be otherwise, so nothing is said until it has ended.
+    Skipped while a deployment is in progress, because differences are expected then.
     """
     if Deployment.objects.unfinished().filter(environment=environment).exists():
-        waiting.since.clear()
+        pending.since.clear()
         return
     now = timezone.now()
-    situation = situation_in(environment, target, observation)
-    judged = list(judge(situation))
-    watched = [each.name for each in known_kinds().values() if each.is_watched]
+    context = situation_in(environment, target, observation)
+    detected = list(judge(context))
+    watched = [
+        finding_kind.name for finding_kind in known_kinds().values() if finding_kind.is_watched
+    ]
     rows = Finding.objects.unsettled().filter(environment=environment, kind__in=watched)
-    standing = {(each.kind, each.place): each for each in rows}
-    true_still = {(kind.name, found.place): found for kind, found in judged}
-    for key, finding in list(standing.items()):
-        found = true_still.get(key)
-        if found is None:
-            close_finding(standing.pop(key), "It is as it should be again.")
-        elif _facts(found) != finding.facts:
-            close_finding(standing.pop(key), "Something else is wrong there now.")
+    unresolved = {(row.kind, row.place): row for row in rows}
+    current = {(kind.name, problem.place): problem for kind, problem in detected}
+    for key, finding in list(unresolved.items()):
+        problem = current.get(key)
+        if problem is None:
+            close_finding(unresolved.pop(key), "The problem is no longer detected.")
+        elif _facts(problem) != finding.facts:
+            close_finding(
+                unresolved.pop(key), "The problem has changed and is tracked as a new finding."
+            )
         elif finding.accepted_until is not None and finding.accepted_until <= now:
             open_again(finding)
-    ripe = waiting.ripe(judged, now)
-    new = [(kind, found) for kind, found in ripe if (kind.name, found.place) not in standing]
-    for kind, found in new[:MOST_AT_ONCE]:
-        _open(situation, kind, found)
+    due = pending.ripe(detected, now)
+    new = [(kind, problem) for kind, problem in due if (kind.name, problem.place) not in unresolved]
+    for kind, problem in new[:MOST_AT_ONCE]:
+        _open(context, kind, problem)
     if len(new) > MOST_AT_ONCE:
-        waiting.look_again_at = now
-    _look_again_when_accepted_ends(waiting, rows)
+        pending.look_again_at = now
+    _look_again_when_accepted_ends(pending, rows)
 
 
-def _look_again_when_accepted_ends(waiting: Waiting, rows: "QuerySet[Finding]") -> None:
+def _look_again_when_accepted_ends(pending: Waiting, rows: "QuerySet[Finding]") -> None:
     ends = rows.filter(~Q(accepted_until=None)).order_by("accepted_until")
     first: datetime | None = ends.values_list("accepted_until", flat=True).first()
-    times = [each for each in (waiting.look_again_at, first) if each is not None]
-    waiting.look_again_at = min(times, default=None)
+    times = [time for time in (pending.look_again_at, first) if time is not None]
+    pending.look_again_at = min(times, default=None)
 
 
-def _open(situation: Situation, kind: FindingKind, found: Found) -> None:
-    approved = situation.approved.get(found.artifact)
+def _open(context: Situation, kind: FindingKind, problem: Found) -> None:
+    approved = context.approved.get(problem.artifact)
     owner = None
     if approved is not None:
         request = ChangeRequest.objects.select_related("requested_by").get(pk=approved.number)
         owner = request.requested_by if request.requested_by.kind == UserKind.PERSON else None
     open_finding(
-        situation.environment,
+        context.environment,
         kind.name,
-        place=found.place,
-        sentence=found.sentence,
-        severity=kind.severity(situation),
-        facts=_facts(found),
+        place=problem.place,
+        sentence=problem.sentence,
+        severity=kind.severity(context),
+        facts=_facts(problem),
         owner=owner,
     )
 
 
-def _facts(found: Found) -> dict[str, Any]:
-    return {**found.facts, **({"artifact": found.artifact} if found.artifact else {})}
+def _facts(problem: Found) -> dict[str, Any]:
+    return {**problem.facts, **({"artifact": problem.artifact} if problem.artifact else {})}

@@ -1,4 +1,4 @@
-"""What a kind of finding says about itself."""
+"""The base class for finding kinds."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
@@ -11,13 +11,13 @@ from models_registry.models import Severity
 
 @dataclass(frozen=True)
 class Found:
-    """Something that is wrong now.
+    """A detected problem.
 
     Attributes:
-        place: where, as people read it; a place has at most one finding of a kind.
-        sentence: what it is, what should be, and who made it so, if that is known.
-        facts: what makes it this one. When they change, it is another finding. Canonical JSON.
-        artifact: the bound artifact that it is about, if it is about one.
+        place: the location as display text. A location has at most one finding of each kind.
+        sentence: the actual state, the expected state and, if known, who changed it.
+        facts: canonical JSON that identifies the problem. Different facts mean a new finding.
+        artifact: the name of the affected bound artifact, if any.
     """
 
     place: str
@@ -27,19 +27,18 @@ class Found:
 
 
 class FindingKind:
-    """One sort of finding.
+    """A kind of finding.
 
     Attributes:
-        name: how rows and clients name it, so it never changes.
-        title: a few words for a list.
-        closes: what ends it, as a sentence.
-        position: the most telling kinds come first. A place that one of them explains is left out by the
-            later ones that ``yields``.
-        yields: whether it says nothing about places that an earlier kind has explained.
-        patience: for how long it must be true; a rollout is no finding.
-        is_watched: whether the watcher opens and closes it; else somebody above does.
-        can_restore: whether to put the approved there again would end it.
-        can_adopt: whether what runs can be asked for as a change.
+        name: the stable identifier used in the database and the API.
+        title: the display name.
+        closes: a sentence that explains when the finding is resolved.
+        position: the priority. More specific kinds come first.
+        yields: whether to skip locations for which an earlier kind has reported a problem.
+        patience: how long the problem must persist, so that rollouts do not open findings.
+        is_watched: whether the watcher opens and resolves it.
+        can_restore: whether redeploying the approved version would resolve it.
+        can_adopt: whether the live state can be submitted for approval.
     """
 
     name: str
@@ -52,10 +51,10 @@ class FindingKind:
     can_restore: bool = False
     can_adopt: bool = False
 
-    def severity(self, situation: Situation) -> Severity:
-        """Return how much it matters there."""
-        return Severity.CRITICAL if situation.is_production else Severity.HIGH
+    def severity(self, context: Situation) -> Severity:
+        """Return the finding's severity in this environment."""
+        return Severity.CRITICAL if context.is_production else Severity.HIGH
 
-    def look(self, situation: Situation) -> Iterator[Found]:
-        """Yield what of this kind is wrong, if it is watched; reading only what is given."""
+    def look(self, context: Situation) -> Iterator[Found]:
+        """Yield the problems of this kind. Reads only the given context."""
         return iter(())

@@ -1,4 +1,4 @@
-"""Who may do something about a finding."""
+"""Permission checks for acting on a finding."""
 
 from catalog.models import User
 from catalog.permissions import Permission, require
@@ -6,10 +6,10 @@ from models_registry.models import Finding
 
 
 def require_on(finding: Finding, permission: Permission, by: User) -> None:
-    """Ask for a permission on the environment, or on the project where it is about a model alone.
+    """Require the permission on the finding's environment, or ``manage_project`` for a model finding.
 
     Raises:
-        NotPermitted: the account does not hold it.
+        NotPermitted: the user lacks the permission.
     """
     if finding.environment is not None:
         require(permission, by, finding.environment)

@@ -1,4 +1,4 @@
-"""Findings as pages show them."""
+"""Queries and display helpers for findings."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -15,10 +15,10 @@ from deployments.findings.registry import known_kinds
 from models_registry.models import Finding, FindingState, Severity
 
 ORDER: Final = Case(
-    *(When(severity=each, then=Value(place)) for place, each in enumerate(Severity.values)),
+    *(When(severity=severity, then=Value(rank)) for rank, severity in enumerate(Severity.values)),
     output_field=IntegerField(),
 )
-"""The gravest first."""
+"""Orders findings with the most severe first."""
 _TONES: Final = {
     Severity.CRITICAL: "bad",
     Severity.HIGH: "bad",
@@ -28,7 +28,7 @@ _TONES: Final = {
 
 
 def findings_in(environment: Environment) -> Sequence[Finding]:
-    """Return what is wrong in an environment now, the gravest first; one query."""
+    """Return an environment's unresolved findings, most severe first. Runs one query."""
     rows = Finding.objects.unsettled().filter(environment=environment)
     return list(
         rows.select_related("project", "environment", "model", "owner").order_by(ORDER, "-pk")
@@ -36,7 +36,7 @@ def findings_in(environment: Environment) -> Sequence[Finding]:
 
 
 def history_of(finding: Finding, *, may_read_log: bool) -> list[Entry]:
-    """Return what happened to it, out of the stream of what it is about; two queries."""
+    """Return the finding's timeline from its subject's audit stream. Runs two queries."""
     events = Event.objects.of_stream(finding.subject.audit_stream).filter(
         facts__data__finding=finding.pk
     )
@@ -47,36 +47,34 @@ def history_of(finding: Finding, *, may_read_log: bool) -> list[Entry]:
 
 
 def title_of(finding: Finding) -> str:
-    """Return its kind, in words."""
+    """Return the title of the finding's kind."""
     kind = known_kinds().get(finding.kind)
     return kind.title if kind else str(finding.get_kind_display())
 
 
 @dataclass(frozen=True)
 class FindingRow:
-    """One finding on a page."""
+    """A finding prepared for display."""
 
     finding: Finding
 
     @property
     def url(self) -> str:
-        """Where it is told, and what can be done about it."""
+        """The URL of the page where the finding can be handled."""
         if self.finding.model_id is not None:
             return reverse("models_registry:model", args=[self.finding.model_id])
         return reverse("deployments:finding", args=[self.finding.pk])
 
     @property
     def title(self) -> str:
-        """Its kind, in words."""
         return title_of(self.finding)
 
     @property
     def tone(self) -> str:
-        """How loud it is."""
+        """The badge color."""
         is_accepted = self.finding.state == FindingState.ACCEPTED
         return "neutral" if is_accepted else _TONES[Severity(self.finding.severity)]
 
     @property
     def is_accepted(self) -> bool:
-        """Whether somebody lets it be."""
         return self.finding.state == FindingState.ACCEPTED

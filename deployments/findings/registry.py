@@ -1,4 +1,4 @@
-"""Finds the kinds of finding, and asks them all."""
+"""Load the finding kinds and run their detectors."""
 
 from collections.abc import Iterator
 from functools import cache
@@ -11,17 +11,17 @@ from deployments.findings.situation import Situation
 
 @cache
 def known_kinds() -> dict[str, FindingKind]:
-    """Return every kind by its name, the most telling first."""
-    found = [module.KIND for module in load_modules(kinds)]
-    return {each.name: each for each in sorted(found, key=lambda each: each.position)}
+    """Return the finding kinds by name, in priority order."""
+    loaded = [module.KIND for module in load_modules(kinds)]
+    return {kind.name: kind for kind in sorted(loaded, key=lambda kind: kind.position)}
 
 
-def judge(situation: Situation) -> Iterator[tuple[FindingKind, Found]]:
-    """Yield what is wrong; a place that one kind explains is not explained again by one that yields."""
-    explained: set[str] = set()
+def judge(context: Situation) -> Iterator[tuple[FindingKind, Found]]:
+    """Yield the detected problems. Most kinds skip a location that an earlier kind has reported."""
+    reported: set[str] = set()
     for kind in known_kinds().values():
-        for found in list(kind.look(situation)):
-            if kind.yields and found.place in explained:
+        for problem in list(kind.look(context)):
+            if kind.yields and problem.place in reported:
                 continue
-            explained.add(found.place)
-            yield kind, found
+            reported.add(problem.place)
+            yield kind, problem

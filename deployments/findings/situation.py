@@ -1,4 +1,4 @@
-"""One environment at a moment, as the kinds of finding look at it: what runs, beside what should."""
+"""The input to finding detectors: an environment's live state and approved state."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -11,32 +11,32 @@ from deployments.observation.seen import Image, SpecifiedImage, Workload
 from deployments.running import Running
 
 Place = tuple[str, str, str]
-"""The kind and name of a workload, and the container."""
+"""The workload kind, workload name and container."""
 
 
 @dataclass(frozen=True)
 class Bound:
-    """One place that a binding names, with all that is known about it."""
+    """A binding with its approved state and live state."""
 
     binding: WorkloadBinding
     approved: Running | None
-    """What was put there last; None before the first time."""
+    """The last deployed version, or None before the first deployment."""
     images: Sequence[Image]
-    """What its pods run; usually one."""
+    """The images that its pods run, usually one."""
     specified: SpecifiedImage | None
-    """What the workload was told to run there; None where there is no such workload or container."""
+    """The image in the workload's spec, or None if the workload or container does not exist."""
     workload: Workload | None
     trouble: str
-    """Why its pods do not run."""
+    """The reason why its pods are not running."""
 
     @property
     def place(self) -> str:
-        """Where it is, as people read it."""
+        """The location as display text."""
         return self.binding.place
 
     @property
     def wanted(self) -> str:
-        """What was approved, in words."""
+        """The approved version as display text."""
         if self.approved is None:
             return "nothing"
         return f"{self.approved.artifact} {self.approved.version} (CR-{self.approved.number})"
@@ -44,12 +44,12 @@ class Bound:
 
 @dataclass(frozen=True)
 class Situation:
-    """Everything that a kind may look at.
+    """The data available to finding detectors.
 
     Attributes:
-        approved: what was put there last, by the artifact's name.
-        elsewhere: what the project's other targets bind in the same namespace.
-        sidecars: repositories of images that may run beside anything.
+        approved: the last deployed versions, by artifact name.
+        elsewhere: the containers that other targets bind in the same namespace.
+        sidecars: image repositories that may run in any pod.
     """
 
     environment: Environment
@@ -61,13 +61,12 @@ class Situation:
 
     @property
     def is_production(self) -> bool:
-        """Whether people outside depend on it."""
         return self.environment.tier == Tier.PRODUCTION
 
     @cached_property
     def bound(self) -> list[Bound]:
-        """Every place that a binding names."""
-        return [self._bound(each) for each in self.bindings]
+        """The state of every binding."""
+        return [self._bound(binding) for binding in self.bindings]
 
     def _bound(self, binding: WorkloadBinding) -> Bound:
         owner = (binding.workload_kind, binding.workload)
@@ -78,7 +77,7 @@ class Situation:
             approved=self.approved.get(binding.artifact.name),
             images=self._images.get((*owner, binding.container), []),
             specified=next(
-                (each for each in specified if each.container == binding.container), None
+                (image for image in specified if image.container == binding.container), None
             ),
             workload=workload,
             trouble=self.observation.troubles.get(owner, ""),
@@ -86,25 +85,30 @@ class Situation:
 
     @cached_property
     def _workloads(self) -> dict[tuple[str, str], Workload]:
-        return {(each.kind, each.name): each for each in self.observation.workloads}
+        return {(workload.kind, workload.name): workload for workload in self.observation.workloads}
 
     @cached_property
     def _images(self) -> dict[Place, list[Image]]:
-        found: dict[Place, list[Image]] = {}
-        for each in self.observation.images:
-            found.setdefault((each.workload_kind, each.workload, each.container), []).append(each)
-        return found
+        by_container: dict[Place, list[Image]] = {}
+        for image in self.observation.images:
+            by_container.setdefault(
+                (image.workload_kind, image.workload, image.container), []
+            ).append(image)
+        return by_container
 
     def unbound(self) -> Iterator[Image]:
-        """Yield what runs where no binding of the namespace is, but for the sidecars that may."""
-        known = {(each.workload_kind, each.workload, each.container) for each in self.bindings}
-        for place, images in self._images.items():
-            if place not in known and place not in self.elsewhere:
-                yield from (each for each in images if not self._is_sidecar(each))
+        """Yield the running images that have no binding in the namespace, except allowed sidecars."""
+        bound_keys = {
+            (binding.workload_kind, binding.workload, binding.container)
+            for binding in self.bindings
+        }
+        for key, images in self._images.items():
+            if key not in bound_keys and key not in self.elsewhere:
+                yield from (image for image in images if not self._is_sidecar(image))
 
     def _is_sidecar(self, image: Image) -> bool:
         repository = image.image.partition("@")[0]
         return any(
-            repository == each or repository.startswith((f"{each}:", f"{each}/"))
-            for each in self.sidecars
+            repository == sidecar or repository.startswith((f"{sidecar}:", f"{sidecar}/"))
+            for sidecar in self.sidecars
         )

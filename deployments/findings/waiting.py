@@ -1,4 +1,4 @@
-"""What is wrong, but not for long enough yet to be a finding."""
+"""Track detected problems until their grace period has passed."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
@@ -13,25 +13,29 @@ Judged = tuple[FindingKind, Found]
 
 @dataclass
 class Waiting:
-    """Kept by whoever watches a target; a new watcher begins to count anew.
+    """Held in the watcher's memory for each target, so a new watcher restarts the grace periods.
 
     Attributes:
-        look_again_at: when the next of them has waited long enough.
+        look_again_at: when the next grace period ends.
     """
 
     since: dict[tuple[str, str, bytes], datetime] = field(default_factory=dict)
     look_again_at: datetime | None = None
 
-    def ripe(self, judged: Iterable[Judged], now: datetime) -> list[Judged]:
-        """Return those that have been true for as long as their kind is patient; forget what is over."""
-        before, self.since, self.look_again_at = self.since, {}, None
-        ripe = []
-        for kind, found in judged:
-            key = (kind.name, found.place, orjson.dumps(found.facts, option=orjson.OPT_SORT_KEYS))
-            self.since[key] = before.get(key, now)
+    def ripe(self, detected: Iterable[Judged], now: datetime) -> list[Judged]:
+        """Return the problems whose grace period has passed, and forget those that are gone."""
+        previous, self.since, self.look_again_at = self.since, {}, None
+        ready = []
+        for kind, problem in detected:
+            key = (
+                kind.name,
+                problem.place,
+                orjson.dumps(problem.facts, option=orjson.OPT_SORT_KEYS),
+            )
+            self.since[key] = previous.get(key, now)
             due = self.since[key] + kind.patience
             if due <= now:
-                ripe.append((kind, found))
+                ready.append((kind, problem))
             elif self.look_again_at is None or due < self.look_again_at:
                 self.look_again_at = due
-        return ripe
+        return ready

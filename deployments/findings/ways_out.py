@@ -1,6 +1,6 @@
-"""Two ways out of a finding, both by a change request: put the approved back, or ask for what runs.
+"""Resolve a finding with a change request: revert the drift, or adopt the live state.
 
-Neither goes around policy: gates are asked as of today, and whoever has to sign signs.
+Both follow the current policy, including its gates and approvals.
 """
 
 from catalog.actions.register_artifact_version import register_artifact_version
@@ -18,29 +18,30 @@ from releases.models import ChangeKind, ChangeRequest, Release
 
 
 def restore(finding: Finding, *, reason: str, by: User) -> ChangeRequest:
-    """Ask for what was approved there to be put there again.
+    """Submit a request to redeploy the approved version.
 
     Raises:
         NotPermitted: without ``submit_change``.
-        WrongMoment: the finding is over, that would not end it, or no release holds just what was approved.
-        AlreadyExists: somebody asked for the same already.
-        DomainError: as ``submit`` refuses.
+        WrongMoment: the finding is resolved or cannot be reverted, or no release matches the
+            approved state.
+        AlreadyExists: the same request is already open.
+        DomainError: ``submit`` rejects the request.
     """
-    environment = _standing(finding, can="can_restore", verb="put back", by=by)
+    environment = _standing(finding, can="can_restore", verb="reverted", by=by)
     release = release_of_now(environment, {str(finding.facts.get("artifact", ""))})
     return submit(release, environment, kind=ChangeKind.ROLLBACK, reason=reason, by=by)
 
 
 def adopt(finding: Finding, *, reason: str, by: User) -> ChangeRequest:
-    """Ask for what runs there to be approved.
+    """Submit a request to approve the running image.
 
-    An image that nobody registered is registered first, and without a release that holds just it, one is
-    sealed: each under the name, and with the rights, of whoever adopts it.
+    Registers the image and creates a release for it if needed, as the adopting user and with their
+    permissions.
 
     Raises:
         NotPermitted: without ``submit_change``.
-        WrongMoment: the finding is over, is not about an image, or nobody knows what runs.
-        DomainError: as ``register_artifact_version``, ``seal_release`` and ``submit`` refuse.
+        WrongMoment: the finding is resolved or cannot be adopted, or the running image is unknown.
+        DomainError: registering the version, creating the release or submitting the request fails.
     """
     environment = _standing(finding, can="can_adopt", verb="adopted", by=by)
     name = str(finding.facts.get("artifact", ""))
@@ -65,7 +66,7 @@ def adopt(finding: Finding, *, reason: str, by: User) -> ChangeRequest:
         environment.project,
         version=f"{artifact.name}-{version.version}"[:100],
         artifact_versions=[version.pk],
-        notes=f"What was found to run in {environment.name}.",
+        notes=f"Adopted from the live state of {environment.name}.",
         by=by,
     )
     return submit(release, environment, reason=reason, by=by)
@@ -73,29 +74,29 @@ def adopt(finding: Finding, *, reason: str, by: User) -> ChangeRequest:
 
 def _standing(finding: Finding, *, can: str, verb: str, by: User) -> Environment:
     require_on(finding, Permission.SUBMIT_CHANGE, by)
-    finding.refresh_from_db(fields=["state"])  # it may have closed while somebody typed
+    finding.refresh_from_db(fields=["state"])  # it may have been resolved while the form was open
     kind = known_kinds().get(finding.kind)
     if finding.environment is None or kind is None or not getattr(kind, can):
-        raise WrongMoment(f"What was found cannot be {verb} by a change request.")
+        raise WrongMoment(f"This finding cannot be {verb} with a change request.")
     if finding.state == FindingState.SETTLED:
-        raise WrongMoment("The finding is over; nothing is left to do about it.")
+        raise WrongMoment("The finding is already resolved.")
     return finding.environment
 
 
-def _what_runs(environment: Environment, place: str) -> tuple[str, str]:
-    """Return the reference and the digest of the image that runs in a place."""
+def _what_runs(environment: Environment, location: str) -> tuple[str, str]:
+    """Return the reference and digest of the image running at a location."""
     snapshot = Snapshot.objects.filter(environment=environment).first()
     images = snapshot.images if snapshot and snapshot.is_known else []
-    found = {
-        (each["image"].partition("@")[0], each["digest"])
-        for each in images
-        if each["digest"] and f"{each['workload']}/{each['container']}" == place
+    candidates = {
+        (image["image"].partition("@")[0], image["digest"])
+        for image in images
+        if image["digest"] and f"{image['workload']}/{image['container']}" == location
     }
-    if len(found) != 1:
+    if len(candidates) != 1:
         raise WrongMoment(
-            f"Nobody can say which one image runs in {place} now. Look again when its pods have started."
+            f"Cannot identify a single image running in {location}. Try again after its pods have started."
         )
-    return found.pop()
+    return candidates.pop()
 
 
 def _release_of_just(version: ArtifactVersion) -> Release | None:

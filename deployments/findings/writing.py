@@ -1,4 +1,4 @@
-"""Open and close one finding, with its event. Called inside of an action."""
+"""Open, resolve and reopen a finding, with its audit event. Called inside an action."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -22,7 +22,7 @@ def open_finding(
     facts: Mapping[str, Any],
     owner: User | None = None,
 ) -> Finding:
-    """Write down what is wrong about something that runs there."""
+    """Create a finding for an environment."""
     finding = Finding.objects.create(
         project=environment.project,
         environment=environment,
@@ -46,23 +46,23 @@ def open_finding(
     return finding
 
 
-def close_finding(finding: Finding, why: str) -> None:
-    """It is over; what somebody said of it stays."""
+def close_finding(finding: Finding, reason: str) -> None:
+    """Resolve the finding. An existing comment is kept."""
     finding.state, finding.settled_at = FindingState.SETTLED, timezone.now()
-    finding.comment = finding.comment or why
+    finding.comment = finding.comment or reason
     finding.save()
     record(
         DeploymentEvent.FINDING_CLOSED,
         subject=finding.subject,
         by=the_portal(),
         what=finding.sentence,
-        why=why,
+        why=reason,
         finding=finding.pk,
     )
 
 
 def open_again(finding: Finding) -> None:
-    """Whoever accepted it did so until now."""
+    """Reopen a finding whose risk acceptance has expired."""
     finding.state = FindingState.OPEN
     finding.settled_at = finding.settled_by = finding.accepted_until = None
     finding.save()

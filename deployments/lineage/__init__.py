@@ -1,1 +1,1 @@
-"""Lineage: data, run, model version, release, deployment, as a graph."""
+"""Lineage graphs that link datasets, training runs, versions, releases and deployments."""

@@ -1,8 +1,8 @@
-"""A graph as a page draws it: columns of nodes on a grid of equal rows, and curves between them.
+"""Lay out a lineage graph as columns of nodes on a grid, connected by curves.
 
-The nodes are HTML, so that they are read, reached by keyboard and stacked on a phone; only the curves are
-SVG, stretched over the same grid. A node is two rows high. An edge that passes a column takes a row of it, so
-that no curve runs behind a node it does not concern. Nothing here asks the database.
+Nodes are HTML, so that they are accessible and stack on small screens. Only the curves are SVG,
+stretched over the same grid. A node is two rows high. An edge that crosses a column takes one row
+of it, so that no curve passes behind an unrelated node. This module runs no queries.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -16,19 +16,19 @@ from releases.parsers.pins import ALGORITHMS, NONE, STRONG, WEAK
 
 NODE_ROWS: Final = 2
 MOST_ROWS: Final = 60
-"""Rows that the style sheet knows (.gh-row-1 …)."""
+"""The number of rows that the stylesheet defines (.gh-row-1 …)."""
 ROW_REMS: Final = 2.9
-"""Height of a row, as in the style sheet (--gh-lineage-row)."""
+"""The row height. Must match the stylesheet (--gh-lineage-row)."""
 _WIDTH: Final = 1000
 _ROW: Final = 100
 _GAP: Final = 40
-"""Between two columns, of the width; 4 % in the style sheet (.gh-lineage-columns)."""
+"""The gap between columns. Must match the 4% in the stylesheet (.gh-lineage-columns)."""
 _SWEEPS: Final = 4
 _TITLES: Final = {
     Kind.RUN: "Training",
     Kind.VERSION: "Versions",
     Kind.RELEASE: "Releases",
-    Kind.DEPLOYMENT: "Where it went",
+    Kind.DEPLOYMENT: "Deployments",
 }
 _ICONS: Final = {
     Kind.DATASET: "database",
@@ -47,7 +47,7 @@ _STRENGTHS: Final = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Badge:
-    """``components/badge.html``."""
+    """The context for ``components/badge.html``."""
 
     label: str
     tone: str
@@ -56,7 +56,7 @@ class Badge:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Drawn:
-    """One node in its column; ``row`` counts from 1."""
+    """A node positioned in its column. ``row`` starts at 1."""
 
     row: int
     icon: str
@@ -74,7 +74,7 @@ class Drawn:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Column:
-    """One step on the way from data to where it runs."""
+    """The nodes of one level."""
 
     title: str
     nodes: Sequence[Drawn]
@@ -82,7 +82,7 @@ class Column:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Curve:
-    """One edge, as the ``d`` of a path."""
+    """An edge, as the ``d`` attribute of an SVG path."""
 
     d: str
     is_live: bool
@@ -90,7 +90,7 @@ class Curve:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Picture:
-    """Everything that ``deployments/lineage/graph.html`` draws."""
+    """The context for ``deployments/lineage/graph.html``."""
 
     columns: Sequence[Column]
     curves: Sequence[Curve]
@@ -99,26 +99,26 @@ class Picture:
 
     @property
     def view_height(self) -> int:
-        """Of the curves, in the units of their paths."""
+        """The height of the SVG view box."""
         return self.rows * _ROW
 
     @property
     def height(self) -> str:
-        """Of the curves on the page: as high as the rows of the grid."""
+        """The CSS height of the SVG, equal to the height of the grid."""
         return f"{self.rows * ROW_REMS:.2f}rem"
 
     @property
     def count(self) -> int:
-        """How many columns there are."""
+        """The number of columns."""
         return len(self.columns)
 
 
-#: A place in a column: a node by its id, or where an edge passes, by edge and level.
+# A slot in a column is a node ID, or the source, target and level of a crossing edge.
 _Place = str | tuple[str, str, int]
 
 
 def picture_of(graph: Graph) -> Picture:
-    """Return the picture."""
+    """Compute the graph's layout."""
     nodes = {node.id: node for node in graph.nodes}
     chains = [_chain(edge, nodes) for edge in graph.edges]
     columns = _ordered(_columns(graph, chains), chains)
@@ -129,9 +129,9 @@ def picture_of(graph: Graph) -> Picture:
             Column(
                 title=_title(level, column, nodes),
                 nodes=[
-                    _drawn(nodes[place], rows[place] + 1, sources.get(place, []))
-                    for place in column
-                    if isinstance(place, str)
+                    _drawn(nodes[slot], rows[slot] + 1, sources.get(slot, []))
+                    for slot in column
+                    if isinstance(slot, str)
                 ],
             )
             for level, column in enumerate(columns)
@@ -141,7 +141,7 @@ def picture_of(graph: Graph) -> Picture:
                 d=_path(chain, rows, nodes, len(columns)),
                 is_live=nodes[str(chain[0])].is_live and nodes[str(chain[-1])].is_live,
             )
-            for chain in sorted(chains, key=lambda each: nodes[str(each[-1])].is_live)
+            for chain in sorted(chains, key=lambda edge_slots: nodes[str(edge_slots[-1])].is_live)
         ],
         rows=height,
         remarks=graph.remarks,
@@ -149,70 +149,74 @@ def picture_of(graph: Graph) -> Picture:
 
 
 def _chain(edge: Edge, nodes: Mapping[str, Node]) -> list[_Place]:
-    """Return the places that an edge goes through, one a column."""
+    """Return the slots that an edge passes through, one per column."""
     first, last = nodes[edge.source].level, nodes[edge.target].level
     between = [(edge.source, edge.target, level) for level in range(first + 1, last)]
     return [edge.source, *between, edge.target]
 
 
 def _columns(graph: Graph, chains: Iterable[Sequence[_Place]]) -> list[list[_Place]]:
-    """Return the places of each column, in the order in which they were found."""
+    """Return each column's slots in their initial order."""
     deepest = max((node.level for node in graph.nodes), default=-1)
     columns: list[list[_Place]] = [[] for _ in range(deepest + 1)]
     for node in graph.nodes:
         columns[node.level].append(node.id)
     for chain in chains:
-        for place in chain:
-            if not isinstance(place, str):
-                columns[place[2]].append(place)
+        for slot in chain:
+            if not isinstance(slot, str):
+                columns[slot[2]].append(slot)
     return columns
 
 
 def _ordered(columns: list[list[_Place]], chains: Sequence[Sequence[_Place]]) -> list[list[_Place]]:
-    """Return the columns so ordered that few curves cross: each place near the middle of its neighbours."""
+    """Order the columns to reduce crossings, using the barycenter heuristic."""
     before: dict[_Place, list[_Place]] = {}
     after: dict[_Place, list[_Place]] = {}
     for chain in chains:
-        for one, other in pairwise(chain):
-            after.setdefault(one, []).append(other)
-            before.setdefault(other, []).append(one)
+        for start, end in pairwise(chain):
+            after.setdefault(start, []).append(end)
+            before.setdefault(end, []).append(start)
     for sweep in range(_SWEEPS):
         forward = sweep % 2 == 0
         order = range(1, len(columns)) if forward else range(len(columns) - 2, -1, -1)
         for level in order:
-            near = columns[level - 1 if forward else level + 1]
-            _by_middle(columns[level], near, before if forward else after)
+            adjacent = columns[level - 1 if forward else level + 1]
+            _by_middle(columns[level], adjacent, before if forward else after)
     return columns
 
 
 def _by_middle(
-    column: list[_Place], near: Sequence[_Place], neighbours: Mapping[_Place, Sequence[_Place]]
+    column: list[_Place], adjacent: Sequence[_Place], neighbors: Mapping[_Place, Sequence[_Place]]
 ) -> None:
-    at = {place: index for index, place in enumerate(near)}
-    own = {place: index for index, place in enumerate(column)}
+    adjacent_index = {slot: index for index, slot in enumerate(adjacent)}
+    own_index = {slot: index for index, slot in enumerate(column)}
 
-    def middle(place: _Place) -> tuple[float, int]:
-        found = [at[each] for each in neighbours.get(place, ()) if each in at]
-        return (sum(found) / len(found) if found else own[place]), own[place]
+    def middle(slot: _Place) -> tuple[float, int]:
+        positions = [
+            adjacent_index[neighbor]
+            for neighbor in neighbors.get(slot, ())
+            if neighbor in adjacent_index
+        ]
+        return (sum(positions) / len(positions) if positions else own_index[slot]), own_index[slot]
 
     column.sort(key=middle)
 
 
 def _rows(columns: Sequence[Sequence[_Place]]) -> tuple[dict[_Place, int], int]:
-    """Return the first row of each place, from 0, each column in the middle; and how many rows there are."""
-    heights = [sum(_height(place) for place in column) for column in columns]
+    """Return each slot's zero-based first row, with columns centered, and the total number of rows."""
+    heights = [sum(_height(slot) for slot in column) for column in columns]
     height = min(max(heights, default=0), MOST_ROWS)
     rows: dict[_Place, int] = {}
-    for column, own in zip(columns, heights, strict=True):
-        row = max((height - own) // 2, 0)
-        for place in column:
-            rows[place] = min(row, MOST_ROWS - NODE_ROWS)
-            row += _height(place)
+    for column, column_height in zip(columns, heights, strict=True):
+        row = max((height - column_height) // 2, 0)
+        for slot in column:
+            rows[slot] = min(row, MOST_ROWS - NODE_ROWS)
+            row += _height(slot)
     return rows, height
 
 
-def _height(place: _Place) -> int:
-    return NODE_ROWS if isinstance(place, str) else 1
+def _height(slot: _Place) -> int:
+    return NODE_ROWS if isinstance(slot, str) else 1
 
 
 def _path(
@@ -221,44 +225,44 @@ def _path(
     nodes: Mapping[str, Node],
     count: int,
 ) -> str:
-    """Return the curve from the right of one node to the left of the other, through what it passes."""
+    """Return the SVG path from the source's right edge to the target's left edge."""
     width = (_WIDTH - _GAP * (count - 1)) / count
     first = nodes[str(chain[0])].level
     parts: list[str] = []
-    for step, (one, other) in enumerate(pairwise(chain)):
+    for step, (start, end) in enumerate(pairwise(chain)):
         left = (first + step) * (width + _GAP) + width
         right = left + _GAP
         middle = (left + right) / 2
-        y, next_y = _middle(one, rows), _middle(other, rows)
+        y, next_y = _middle(start, rows), _middle(end, rows)
         parts.append(f"{'L' if parts else 'M'}{left:.0f} {y}")
         parts.append(f"C{middle:.0f} {y} {middle:.0f} {next_y} {right:.0f} {next_y}")
     return " ".join(parts)
 
 
-def _middle(place: _Place, rows: Mapping[_Place, int]) -> int:
-    return rows[place] * _ROW + _height(place) * _ROW // 2
+def _middle(slot: _Place, rows: Mapping[_Place, int]) -> int:
+    return rows[slot] * _ROW + _height(slot) * _ROW // 2
 
 
 def _sources(graph: Graph) -> dict[str, list[str]]:
     names = {node.id: node.name for node in graph.nodes}
-    found: dict[str, list[str]] = {}
+    sources: dict[str, list[str]] = {}
     for edge in graph.edges:
-        found.setdefault(edge.target, []).append(names[edge.source])
-    return found
+        sources.setdefault(edge.target, []).append(names[edge.source])
+    return sources
 
 
 def _title(level: int, column: Sequence[_Place], nodes: Mapping[str, Node]) -> str:
-    kind = next(nodes[place].kind for place in column if isinstance(place, str))
+    kind = next(nodes[slot].kind for slot in column if isinstance(slot, str))
     if kind == Kind.DATASET:
-        return "Prepared data" if level else "Data"
+        return "Derived datasets" if level else "Datasets"
     return _TITLES[kind]
 
 
 def _drawn(node: Node, row: int, sources: Sequence[str]) -> Drawn:
-    looks = {Kind.VERSION: _KINDS.get(node.detail, _ICONS[Kind.VERSION])}
+    icons = {Kind.VERSION: _KINDS.get(node.detail, _ICONS[Kind.VERSION])}
     return Drawn(
         row=row,
-        icon=looks.get(node.kind, _ICONS[node.kind]),
+        icon=icons.get(node.kind, _ICONS[node.kind]),
         name=node.name,
         detail=node.detail,
         digest="" if node.algorithm == "delta" else node.digest,
@@ -273,7 +277,7 @@ def _drawn(node: Node, row: int, sources: Sequence[str]) -> Drawn:
 
 
 def _badge(node: Node) -> Badge | None:
-    """Return how a data set's state is named, and by its tone what that is worth."""
+    """Return the badge for a dataset's digest algorithm, colored by its strength."""
     if node.kind != Kind.DATASET:
         return None
     tone, icon = _STRENGTHS[node.strength]

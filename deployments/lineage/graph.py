@@ -1,9 +1,9 @@
-"""The graph: what was read, brought into nodes and edges that lead from data to where it runs.
+"""Build a lineage graph from loaded data.
 
-    data → prepared data → training run → version → release → deployment
+    dataset → derived dataset → training run → version → release → deployment
 
-Pure: nothing here asks the database. Edges only lead from a lower level to a higher one, whatever a dvc.lock
-claims, so the graph has no circle.
+This module runs no queries. Edges always lead from a lower level to a higher one, whatever a
+dvc.lock says, so the graph is acyclic.
 """
 
 import hashlib
@@ -16,11 +16,11 @@ from typing import Final
 from releases.comparing.datasets import MADE, Dataset
 
 MOST_LEVELS_OF_DATA: Final = 3
-"""Columns of data: sources, and what was made of them in at most so many steps less one."""
+"""The maximum number of dataset columns, including the sources."""
 
 
 class Kind(StrEnum):
-    """What a node is."""
+    """The type of a node."""
 
     DATASET = "dataset"
     RUN = "run"
@@ -31,7 +31,7 @@ class Kind(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Run:
-    """The training of a version, as MLflow said."""
+    """The MLflow run that trained a version."""
 
     id: str
     name: str
@@ -41,7 +41,7 @@ class Run:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Stage:
-    """A stage of a pipeline: the paths that it read and made."""
+    """A pipeline stage with its input and output paths."""
 
     reads: frozenset[str]
     makes: frozenset[str]
@@ -49,11 +49,12 @@ class Stage:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Made:
-    """A version with where it comes from.
+    """A version and its inputs.
 
     Attributes:
-        pk: of the artifact version; None while its digest is not known.
-        is_subject: whether it is what the graph is about, or stands beside it in a release.
+        pk: the artifact version's ID, or None until its digest is known.
+        is_subject: whether the graph is about this version, rather than another one in its
+            releases.
     """
 
     id: str
@@ -70,10 +71,10 @@ class Made:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Released:
-    """A release with the ids of the artifact versions in it.
+    """A release and the IDs of its artifact versions.
 
     Attributes:
-        datasets: the data that a report about the release as a whole names.
+        datasets: the datasets listed in release-level reports.
     """
 
     pk: int
@@ -88,10 +89,10 @@ class Released:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Carried:
-    """An attempt to put a release on an environment.
+    """A deployment of a release to an environment.
 
     Attributes:
-        state: ``serving``, ``replaced``, or the deployment's own state where it did not succeed.
+        state: ``serving``, ``replaced``, or the deployment's own state if it did not succeed.
     """
 
     pk: int
@@ -105,19 +106,19 @@ class Carried:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Facts:
-    """Everything that the graph is made of, and sentences about what is missing or was left out."""
+    """The input for building a graph, with notes on missing or omitted data."""
 
     versions: Sequence[Made]
     releases: Sequence[Released] = ()
     deployments: Sequence[Carried] = ()
     addresses: Mapping[str, str] = field(default_factory=dict)
-    """Pages of data sets, by digest."""
+    """Dataset page URLs by digest."""
     remarks: Sequence[str] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Node:
-    """One thing. ``level`` counts from the left, beginning with 0."""
+    """A graph node. ``level`` is its zero-based column."""
 
     id: str
     kind: Kind
@@ -125,21 +126,21 @@ class Node:
     detail: str = ""
     digest: str = ""
     strength: str = ""
-    """Of a data set's digest: strong, weak or none."""
+    """The strength of a dataset's digest: strong, weak or none."""
     algorithm: str = ""
-    """How a data set's digest was made, a key of ``releases.parsers.pins.ALGORITHMS``."""
+    """The algorithm of a dataset's digest, a key of ``releases.parsers.pins.ALGORITHMS``."""
     state: str = ""
     at: datetime | None = None
     url: str = ""
     level: int = 0
     is_subject: bool = False
     is_live: bool = False
-    """Whether something that serves now depends on it, or is it."""
+    """Whether the node is currently deployed, or is an input of a node that is."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Edge:
-    """One thing went into another; both by id."""
+    """A link from an input to its output, by node ID."""
 
     source: str
     target: str
@@ -147,7 +148,7 @@ class Edge:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Graph:
-    """Nodes by level, edges from lower to higher levels, and what is missing in sentences."""
+    """Nodes sorted by level, edges from lower to higher levels, and notes on missing data."""
 
     nodes: Sequence[Node]
     edges: Sequence[Edge]
@@ -158,31 +159,31 @@ class Graph:
         return [node for node in self.nodes if node.kind == kind]
 
 
-def graph_of(facts: Facts) -> Graph:
-    """Return the graph."""
-    edges = list(dict.fromkeys(_edges(facts)))
-    live = _live(facts, edges)
-    levels = _levels(facts, edges)
-    nodes = {node.id: node for node in _nodes(facts)}
+def graph_of(lineage: Facts) -> Graph:
+    """Build the graph."""
+    edges = list(dict.fromkeys(_edges(lineage)))
+    live = _live(lineage, edges)
+    levels = _levels(lineage, edges)
+    nodes = {node.id: node for node in _nodes(lineage)}
     placed = [
         replace(node, level=levels[node.id], is_live=node.id in live) for node in nodes.values()
     ]
     return Graph(
         nodes=sorted(placed, key=lambda node: node.level),
         edges=[edge for edge in edges if levels[edge.source] < levels[edge.target]],
-        remarks=[*_gaps(facts), *facts.remarks],
+        remarks=[*_gaps(lineage), *lineage.remarks],
     )
 
 
 def dataset_id(dataset: Dataset) -> str:
-    """Return the id of a data set: the same state of the same data is one node."""
-    said = f"{dataset.name}\0{dataset.context}\0{dataset.best.digest}"
-    return f"dataset:{hashlib.sha256(said.encode()).hexdigest()[:16]}"
+    """Return a dataset's node ID. Identical versions of a dataset share one node."""
+    key = f"{dataset.name}\0{dataset.context}\0{dataset.best.digest}"
+    return f"dataset:{hashlib.sha256(key.encode()).hexdigest()[:16]}"
 
 
-def _nodes(facts: Facts) -> Iterator[Node]:
-    for version in facts.versions:
-        yield from (_dataset(each, facts.addresses) for each in version.datasets)
+def _nodes(lineage: Facts) -> Iterator[Node]:
+    for version in lineage.versions:
+        yield from (_dataset(dataset, lineage.addresses) for dataset in version.datasets)
         run = version.run
         if run:
             yield Node(id=run.id, kind=Kind.RUN, name=run.name, detail=run.detail, url=run.url)
@@ -195,8 +196,8 @@ def _nodes(facts: Facts) -> Iterator[Node]:
             url=version.url,
             is_subject=version.is_subject,
         )
-    for release in facts.releases:
-        yield from (_dataset(each, facts.addresses) for each in release.datasets)
+    for release in lineage.releases:
+        yield from (_dataset(dataset, lineage.addresses) for dataset in release.datasets)
         yield Node(
             id=f"release:{release.pk}",
             kind=Kind.RELEASE,
@@ -205,19 +206,19 @@ def _nodes(facts: Facts) -> Iterator[Node]:
             at=release.sealed_at,
             url=release.url,
         )
-    for each in facts.deployments:
+    for deployment in lineage.deployments:
         yield Node(
-            id=f"deployment:{each.pk}",
+            id=f"deployment:{deployment.pk}",
             kind=Kind.DEPLOYMENT,
-            name=each.environment,
-            detail=each.detail,
-            state=each.state,
-            at=each.at,
-            url=each.url,
+            name=deployment.environment,
+            detail=deployment.detail,
+            state=deployment.state,
+            at=deployment.at,
+            url=deployment.url,
         )
 
 
-def _dataset(dataset: Dataset, addresses: Mapping[str, str]) -> Node:
+def _dataset(dataset: Dataset, urls: Mapping[str, str]) -> Node:
     parts = [dataset.details, dataset.context]
     return Node(
         id=dataset_id(dataset),
@@ -227,93 +228,100 @@ def _dataset(dataset: Dataset, addresses: Mapping[str, str]) -> Node:
         digest=dataset.best.digest,
         strength=dataset.best.strength,
         algorithm=dataset.best.algorithm,
-        url=addresses.get(dataset.best.digest, ""),
+        url=urls.get(dataset.best.digest, ""),
     )
 
 
-def _edges(facts: Facts) -> Iterator[Edge]:
+def _edges(lineage: Facts) -> Iterator[Edge]:
     released: dict[int, str] = {}
-    for version in facts.versions:
+    for version in lineage.versions:
         if version.pk is not None:
             released[version.pk] = version.id
         end = version.run.id if version.run else version.id
         yield from _data_edges(version.datasets, version.stages, end)
         if version.run:
             yield Edge(source=version.run.id, target=version.id)
-    for release in facts.releases:
-        here = f"release:{release.pk}"
-        yield from _data_edges(release.datasets, release.stages, here)
+    for release in lineage.releases:
+        node_id = f"release:{release.pk}"
+        yield from _data_edges(release.datasets, release.stages, node_id)
         for pk in sorted(release.items & released.keys()):
-            yield Edge(source=released[pk], target=here)
-    shown = {release.pk for release in facts.releases}
-    for each in facts.deployments:
-        if each.release in shown:
-            yield Edge(source=f"release:{each.release}", target=f"deployment:{each.pk}")
+            yield Edge(source=released[pk], target=node_id)
+    release_ids = {release.pk for release in lineage.releases}
+    for deployment in lineage.deployments:
+        if deployment.release in release_ids:
+            yield Edge(source=f"release:{deployment.release}", target=f"deployment:{deployment.pk}")
 
 
 def _data_edges(datasets: Sequence[Dataset], stages: Sequence[Stage], end: str) -> Iterator[Edge]:
-    """Yield the edges between data sets, by the stages that read and made them, and to what they end in."""
-    by_path = {each.path: dataset_id(each) for each in datasets if each.path}
-    made = {each.path for each in datasets if each.path and each.role == MADE}
-    for each in datasets:
-        here = dataset_id(each)
-        read_by = [stage for stage in stages if each.path and each.path in stage.reads]
-        onward = {path for stage in read_by for path in stage.makes & made} - {each.path}
-        yield from (Edge(source=here, target=by_path[path]) for path in sorted(onward))
-        if not onward or any(not stage.makes <= made for stage in read_by):
-            yield Edge(source=here, target=end)
+    """Yield the edges between datasets, following the pipeline stages, and from datasets to ``end``."""
+    by_path = {dataset.path: dataset_id(dataset) for dataset in datasets if dataset.path}
+    derived_paths = {dataset.path for dataset in datasets if dataset.path and dataset.role == MADE}
+    for dataset in datasets:
+        node_id = dataset_id(dataset)
+        read_by = [stage for stage in stages if dataset.path and dataset.path in stage.reads]
+        outputs = {path for stage in read_by for path in stage.makes & derived_paths} - {
+            dataset.path
+        }
+        yield from (Edge(source=node_id, target=by_path[path]) for path in sorted(outputs))
+        if not outputs or any(not stage.makes <= derived_paths for stage in read_by):
+            yield Edge(source=node_id, target=end)
 
 
-def _levels(facts: Facts, edges: Sequence[Edge]) -> dict[str, int]:
-    """Return the column of each node: data as far left as what is made of it wants, then one per kind."""
-    lists = [each.datasets for each in facts.versions]
-    lists += [each.datasets for each in facts.releases]
-    data = {dataset_id(each): 0 for datasets in lists for each in datasets}
+def _levels(lineage: Facts, edges: Sequence[Edge]) -> dict[str, int]:
+    """Return each node's column: datasets by derivation depth, then one column per node kind."""
+    lists = [version.datasets for version in lineage.versions]
+    lists += [release.datasets for release in lineage.releases]
+    data = {dataset_id(dataset): 0 for datasets in lists for dataset in datasets}
     inner = [edge for edge in edges if edge.source in data and edge.target in data]
     for _ in range(MOST_LEVELS_OF_DATA - 1):
         for edge in inner:
             deeper = min(data[edge.source] + 1, MOST_LEVELS_OF_DATA - 1)
             data[edge.target] = max(data[edge.target], deeper)
-    runs = {version.run.id for version in facts.versions if version.run}
+    runs = {version.run.id for version in lineage.versions if version.run}
     level = max(data.values(), default=-1) + 1
     levels = data | dict.fromkeys(runs, level)
     level += bool(runs)
-    levels |= {version.id: level for version in facts.versions}
-    levels |= {f"release:{release.pk}": level + 1 for release in facts.releases}
-    level += 1 + bool(facts.releases)
-    return levels | {f"deployment:{each.pk}": level for each in facts.deployments}
+    levels |= {version.id: level for version in lineage.versions}
+    levels |= {f"release:{release.pk}": level + 1 for release in lineage.releases}
+    level += 1 + bool(lineage.releases)
+    return levels | {f"deployment:{deployment.pk}": level for deployment in lineage.deployments}
 
 
-def _live(facts: Facts, edges: Sequence[Edge]) -> set[str]:
-    """Return what serves now, and everything that it was made from.
+def _live(lineage: Facts, edges: Sequence[Edge]) -> set[str]:
+    """Return the IDs of current deployments and all their inputs.
 
-    Only of what the graph is about: what stands beside it in a release may have been replaced since.
+    Only the graph's subjects count, because other versions in a release may have been replaced
+    since.
     """
-    beside = {version.id for version in facts.versions if not version.is_subject}
+    other_versions = {version.id for version in lineage.versions if not version.is_subject}
     sources: dict[str, list[str]] = {}
     for edge in edges:
-        if edge.source not in beside:
+        if edge.source not in other_versions:
             sources.setdefault(edge.target, []).append(edge.source)
-    waiting = [f"deployment:{each.pk}" for each in facts.deployments if each.state == "serving"]
+    stack = [
+        f"deployment:{deployment.pk}"
+        for deployment in lineage.deployments
+        if deployment.state == "serving"
+    ]
     live: set[str] = set()
-    while waiting:
-        node = waiting.pop()
+    while stack:
+        node = stack.pop()
         if node not in live:
             live.add(node)
-            waiting.extend(sources.get(node, ()))
+            stack.extend(sources.get(node, ()))
     return live
 
 
-def _gaps(facts: Facts) -> Iterable[str]:
-    """Yield what nobody says, since a graph that is silent looks complete."""
-    reported = {pk for release in facts.releases if release.datasets for pk in release.items}
-    for version in facts.versions:
+def _gaps(lineage: Facts) -> Iterable[str]:
+    """Yield notes on missing information, so that an incomplete graph does not look complete."""
+    reported = {pk for release in lineage.releases if release.datasets for pk in release.items}
+    for version in lineage.versions:
         if not version.is_subject or version.kind != "model":
             continue
         if version.run is None:
-            yield f"No MLflow run is known of {version.name}."
+            yield f"No MLflow run is recorded for {version.name}."
         if not version.datasets and version.pk not in reported:
             yield (
-                f"Nobody says from which data {version.name} was made: neither its MLflow run, nor a "
-                "dvc.lock, nor a report about data sets."
+                f"No training data is recorded for {version.name} in its MLflow run, a "
+                "dvc.lock or a dataset report."
             )

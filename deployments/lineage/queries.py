@@ -1,4 +1,4 @@
-"""What a lineage is made of, read in a constant number of queries and never more than the bounds."""
+"""Load lineage data in a constant number of queries, within size limits."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -23,7 +23,7 @@ from releases.rows import address_of
 
 @dataclass(frozen=True, slots=True)
 class Bounds:
-    """How much of each is shown at most."""
+    """The maximum number of nodes of each type."""
 
     datasets: int
     releases: int
@@ -37,82 +37,88 @@ _SHORT: Final = 10
 
 
 def lineage_of(version: ArtifactVersion, *, bounds: Bounds) -> Graph:
-    """Return the lineage of a version; ten queries. It needs artifact and project."""
+    """Return a version's lineage in ten queries. Its artifact and project must be loaded."""
     environments = list(Environment.objects.in_use().filter(project=version.artifact.project))
-    champions = champions_in([each.pk for each in environments], [version.artifact_id])
-    serving = {each.number for each in champions.values() if each.version.pk == version.pk}
+    champions = champions_in(
+        [environment.pk for environment in environments], [version.artifact_id]
+    )
+    serving = {
+        champion.number for champion in champions.values() if champion.version.pk == version.pk
+    }
     remarks: list[str] = []
     releases = _releases(
         Release.objects.filter(items__artifact_version=version), serving, bounds, remarks
     )
     versions = _in_releases([version], releases, bounds, remarks)
-    made = _made(versions, {version.pk}, bounds, remarks)
-    released = _released(releases, bounds, remarks)
-    here = Deployment.objects.filter(environment__in=environments)
+    version_info = _made(versions, {version.pk}, bounds, remarks)
+    release_infos = _released(releases, bounds, remarks)
+    deployments = Deployment.objects.filter(environment__in=environments)
     return graph_of(
         Facts(
-            versions=made,
-            releases=released,
-            deployments=_carried(here, releases, serving, bounds, remarks),
-            addresses=_addresses([*made, *released]),
+            versions=version_info,
+            releases=release_infos,
+            deployments=_carried(deployments, releases, serving, bounds, remarks),
+            addresses=_addresses([*version_info, *release_infos]),
             remarks=remarks,
         )
     )
 
 
-def lineage_of_record(record: ModelVersion, *, bounds: Bounds) -> Graph:
-    """Return the lineage of a model version. It needs model, artifact, registry and project.
+def lineage_of_record(model_version: ModelVersion, *, bounds: Bounds) -> Graph:
+    """Return a model version's lineage. Its model, artifact, registry and project must be loaded.
 
-    Before its digest is known it is in no release: only where it comes from.
+    Until its digest is known, the version is in no release and the graph has only its inputs.
     """
-    version = record.artifact_version
+    version = model_version.artifact_version
     if version is None:
-        return _unfinished(record, bounds)
-    version.artifact = record.model.artifact
-    version.artifact.project = record.model.registry.project
+        return _unfinished(model_version, bounds)
+    version.artifact = model_version.model.artifact
+    version.artifact.project = model_version.model.registry.project
     return lineage_of(version, bounds=bounds)
 
 
-def _unfinished(record: ModelVersion, bounds: Bounds) -> Graph:
+def _unfinished(model_version: ModelVersion, limits: Bounds) -> Graph:
     remarks: list[str] = []
-    made = Made(
-        id=f"model-version:{record.pk}",
-        name=str(record),
+    version_info = Made(
+        id=f"model-version:{model_version.pk}",
+        name=str(model_version),
         kind=ArtifactKind.MODEL,
         digest="",
-        url=_model_page(record),
+        url=_model_page(model_version),
         pk=None,
         is_subject=True,
-        datasets=_bounded(datasets_of(record, ()), bounds, str(record), remarks),
-        run=_run(record),
+        datasets=_bounded(datasets_of(model_version, ()), limits, str(model_version), remarks),
+        run=_run(model_version),
     )
-    remarks.append("Its digest is not known yet, so it cannot be in a release.")
-    return graph_of(Facts(versions=[made], addresses=_addresses([made]), remarks=remarks))
+    remarks.append("The version cannot be added to a release until its digest is known.")
+    return graph_of(
+        Facts(versions=[version_info], addresses=_addresses([version_info]), remarks=remarks)
+    )
 
 
 def lineage_of_environment(environment: Environment, *, bounds: Bounds) -> Graph:
-    """Return what is behind everything that runs in an environment; ten queries."""
-    now = runs_in(environment.pk)
+    """Return the lineage of everything deployed to an environment. Runs ten queries."""
+    state = runs_in(environment.pk)
     remarks: list[str] = []
-    shown = now.runs[: bounds.versions]
-    if len(shown) < len(now.runs):
-        remarks.append(f"{len(shown)} of the {len(now.runs)} artifacts that run there are shown.")
-    ids = {each.version_id for each in shown}
-    serving = {each.number for each in shown}
+    deployed = state.runs[: bounds.versions]
+    if len(deployed) < len(state.runs):
+        remarks.append(f"Showing {len(deployed)} of {len(state.runs)} deployed artifacts.")
+    ids = {version.version_id for version in deployed}
+    serving = {version.number for version in deployed}
     versions = list(ArtifactVersion.objects.filter(pk__in=ids).select_related("artifact__project"))
-    found = Release.objects.filter(change_requests__number__in=serving)
-    releases = _releases(found, serving, bounds, remarks)
-    made = _made(sorted(versions, key=_model_first), ids, bounds, remarks)
-    released = _released(releases, bounds, remarks)
-    here = Deployment.objects.filter(environment=environment, change_request__in=serving)
-    if not now.runs:
-        remarks.append(f"Nothing runs in {environment.name} yet.")
+    queryset = Release.objects.filter(change_requests__number__in=serving)
+    releases = _releases(queryset, serving, bounds, remarks)
+    version_info = _made(sorted(versions, key=_model_first), ids, bounds, remarks)
+    release_infos = _released(releases, bounds, remarks)
+    deployments = Deployment.objects.filter(environment=environment, change_request__in=serving)
+    if not state.runs:
+        remarks.append(f"Nothing has been deployed to {environment.name} yet.")
     return graph_of(
         Facts(
-            versions=made,
-            releases=released,
-            deployments=_carried(here, releases, serving, bounds, remarks),
-            addresses=_addresses([*made, *released]),
+            versions=version_info,
+            releases=release_infos,
+            deployments=_carried(deployments, releases, serving, bounds, remarks),
+            addresses=_addresses([*version_info, *release_infos]),
             remarks=remarks,
         )
     )
@@ -122,33 +128,32 @@ def _model_first(version: ArtifactVersion) -> tuple[bool, str]:
     return version.artifact.kind != ArtifactKind.MODEL, version.artifact.name
 
 
-# ── releases and where they are ────────────────────────────────────────────────────────────────
+# Releases and deployments
 
 
 def _releases(
-    found: "QuerySet[Release]", serving: Iterable[int], bounds: Bounds, remarks: list[str]
+    queryset: "QuerySet[Release]", serving: Iterable[int], limits: Bounds, remarks: list[str]
 ) -> list[Release]:
-    """Return what serves first, then the newest."""
+    """Return the releases to show, preferring deployed ones and then the newest."""
     serves = Case(
         When(change_requests__number__in=list(serving), then=Value(0)),
         default=Value(1),
         output_field=IntegerField(),
     )
-    ids = found.annotate(serves=serves).order_by("serves", "-pk").values_list("pk", "serves")
-    kept = list(dict.fromkeys(pk for pk, _ in ids.distinct()[: 2 * bounds.releases + 2]))
-    if len(kept) > bounds.releases:
-        kept = kept[: bounds.releases]
+    ids = queryset.annotate(serves=serves).order_by("serves", "-pk").values_list("pk", "serves")
+    release_ids = list(dict.fromkeys(pk for pk, _ in ids.distinct()[: 2 * limits.releases + 2]))
+    if len(release_ids) > limits.releases:
+        release_ids = release_ids[: limits.releases]
         remarks.append(
-            f"It is in more releases than the {bounds.releases} that are shown: those that serve, then "
-            "the newest."
+            f"Only {limits.releases} releases are shown: deployed releases first, then the newest."
         )
-    rows = Release.objects.filter(pk__in=kept).select_related("project")
+    rows = Release.objects.filter(pk__in=release_ids).select_related("project")
     return sorted(rows.prefetch_related("items"), key=lambda release: -release.pk)
 
 
-def _released(releases: Sequence[Release], bounds: Bounds, remarks: list[str]) -> list[Released]:
-    """Return the releases with the data that their own newest reports name; one query."""
-    reports = reports_of([each.pk for each in releases])
+def _released(releases: Sequence[Release], limits: Bounds, remarks: list[str]) -> list[Released]:
+    """Return the releases with the datasets from their latest reports. Runs one query."""
+    reports = reports_of([release.pk for release in releases])
     return [
         Released(
             pk=release.pk,
@@ -158,7 +163,7 @@ def _released(releases: Sequence[Release], bounds: Bounds, remarks: list[str]) -
             sealed_at=release.sealed_at,
             items=frozenset(item.artifact_version_id for item in release.items.all()),
             datasets=_bounded(
-                datasets_of(None, reports[release.pk]), bounds, str(release), remarks
+                datasets_of(None, reports[release.pk]), limits, str(release), remarks
             ),
             stages=list(_stages(reports[release.pk])),
         )
@@ -167,13 +172,13 @@ def _released(releases: Sequence[Release], bounds: Bounds, remarks: list[str]) -
 
 
 def _carried(
-    here: "QuerySet[Deployment]",
+    deployments: "QuerySet[Deployment]",
     releases: Sequence[Release],
     serving: set[int],
-    bounds: Bounds,
+    limits: Bounds,
     remarks: list[str],
 ) -> list[Carried]:
-    """Return one attempt per release and environment: the newest that succeeded, else the newest."""
+    """Return one deployment per release and environment: the latest successful one, or else the latest."""
     succeeded = Case(
         When(change_request__in=serving, state=DeploymentState.SUCCEEDED, then=Value(0)),
         When(state=DeploymentState.SUCCEEDED, then=Value(1)),
@@ -182,16 +187,16 @@ def _carried(
     )
     release, environment = "change_request__release_id", "environment_id"
     rows = list(
-        here.filter(change_request__release__in=[each.pk for each in releases])
+        deployments.filter(change_request__release__in=[release.pk for release in releases])
         .annotate(succeeded=succeeded)
         .order_by(release, environment, "succeeded", "-pk")
         .distinct(release, environment)
         .select_related("change_request", "environment")
     )
     rows.sort(key=lambda row: (row.environment.position, -row.pk))
-    if len(rows) > bounds.deployments:
-        remarks.append(f"{bounds.deployments} of {len(rows)} deployments are shown.")
-    return [_one(row, serving) for row in rows[: bounds.deployments]]
+    if len(rows) > limits.deployments:
+        remarks.append(f"Showing {limits.deployments} of {len(rows)} deployments.")
+    return [_one(row, serving) for row in rows[: limits.deployments]]
 
 
 def _one(row: Deployment, serving: set[int]) -> Carried:
@@ -209,95 +214,101 @@ def _one(row: Deployment, serving: set[int]) -> Carried:
     )
 
 
-# ── versions and where they come from ──────────────────────────────────────────────────────────
+# Versions and their inputs
 
 
 def _in_releases(
     subjects: Sequence[ArtifactVersion],
     releases: Sequence[Release],
-    bounds: Bounds,
+    limits: Bounds,
     remarks: list[str],
 ) -> list[ArtifactVersion]:
-    """Return the subjects and what stands beside them in the releases, newest first; one query."""
-    ids = {each.pk for each in subjects}
-    beside = (
-        ArtifactVersion.objects.filter(release_items__release__in=[each.pk for each in releases])
+    """Return the subjects and the other versions in their releases, newest first. Runs one query."""
+    ids = {subject.pk for subject in subjects}
+    siblings = (
+        ArtifactVersion.objects.filter(
+            release_items__release__in=[release.pk for release in releases]
+        )
         .exclude(pk__in=ids)
         .distinct()
         .select_related("artifact__project")
         .order_by("-pk")
     )
-    room = bounds.versions - len(subjects)
-    rows = list(beside[: room + 1])
-    if len(rows) > room:
-        remarks.append(f"{room} of the versions that stand beside it in releases are shown.")
-    return [*subjects, *rows[:room]]
+    remaining = limits.versions - len(subjects)
+    rows = list(siblings[: remaining + 1])
+    if len(rows) > remaining:
+        remarks.append(f"Only {remaining} of the other versions in these releases are shown.")
+    return [*subjects, *rows[:remaining]]
 
 
 def _made(
-    versions: Sequence[ArtifactVersion], subjects: set[int], bounds: Bounds, remarks: list[str]
+    versions: Sequence[ArtifactVersion], subjects: set[int], limits: Bounds, remarks: list[str]
 ) -> list[Made]:
-    """Return the versions; where they come from only of the subjects. Two queries."""
-    known = known_of([each for each in versions if each.pk in subjects], at=None)
-    return [_version(each, known.get(each.pk), bounds, remarks) for each in versions]
+    """Return the versions, with inputs for the subjects only. Runs two queries."""
+    details = known_of([version for version in versions if version.pk in subjects], at=None)
+    return [_version(version, details.get(version.pk), limits, remarks) for version in versions]
 
 
 def _version(
-    version: ArtifactVersion, known: Known | None, bounds: Bounds, remarks: list[str]
+    version: ArtifactVersion, details: Known | None, limits: Bounds, remarks: list[str]
 ) -> Made:
-    record = known.record if known else None
-    datasets = known.datasets if known else ()
+    model_version = details.record if details else None
+    datasets = details.datasets if details else ()
     return Made(
         id=f"version:{version.pk}",
         name=str(version),
         kind=version.artifact.kind,
         digest=version.digest,
         url=(
-            _model_page(record)
-            if record
+            _model_page(model_version)
+            if model_version
             else reverse("releases:artifact-version", args=[version.pk])
         ),
         pk=version.pk,
-        is_subject=known is not None,
-        datasets=_bounded(datasets, bounds, str(version), remarks),
-        stages=list(_stages(known.data)) if known else (),
-        run=_run(record) if record else None,
+        is_subject=details is not None,
+        datasets=_bounded(datasets, limits, str(version), remarks),
+        stages=list(_stages(details.data)) if details else (),
+        run=_run(model_version) if model_version else None,
     )
 
 
 def _bounded(
-    datasets: Sequence[Any], bounds: Bounds, name: str, remarks: list[str]
+    datasets: Sequence[Any], limits: Bounds, name: str, remarks: list[str]
 ) -> Sequence[Any]:
-    if len(datasets) > bounds.datasets:
-        remarks.append(f"{bounds.datasets} of {len(datasets)} data sets of {name} are shown.")
-    return datasets[: bounds.datasets]
+    if len(datasets) > limits.datasets:
+        remarks.append(f"Showing {limits.datasets} of {len(datasets)} datasets for {name}.")
+    return datasets[: limits.datasets]
 
 
 def _stages(reports: Sequence[Evidence]) -> Iterator[Stage]:
     for report in reports:
-        for each in report.facts.get("stages", ()):
-            yield Stage(reads=frozenset(each["reads"]), makes=frozenset(each["makes"]))
+        for stage in report.facts.get("stages", ()):
+            yield Stage(reads=frozenset(stage["reads"]), makes=frozenset(stage["makes"]))
 
 
-def _run(record: ModelVersion) -> Run | None:
-    if not record.run_id:
+def _run(model_version: ModelVersion) -> Run | None:
+    if not model_version.run_id:
         return None
-    commit = f"commit {record.git_commit[:_SHORT]}" if record.git_commit else "commit not known"
+    commit = (
+        f"commit {model_version.git_commit[:_SHORT]}"
+        if model_version.git_commit
+        else "commit unknown"
+    )
     return Run(
-        id=f"run:{record.model.registry_id}:{record.run_id}",
-        name=record.run_name or record.run_id[:_SHORT],
-        detail=f"{commit}, with changes of its own" if record.git_dirty else commit,
-        url=f"{_model_page(record)}#origin-title",
+        id=f"run:{model_version.model.registry_id}:{model_version.run_id}",
+        name=model_version.run_name or model_version.run_id[:_SHORT],
+        detail=f"{commit}, with uncommitted changes" if model_version.git_dirty else commit,
+        url=f"{_model_page(model_version)}#origin-title",
     )
 
 
-def _model_page(record: ModelVersion) -> str:
-    return reverse("models_registry:version", args=[record.pk])
+def _model_page(model_version: ModelVersion) -> str:
+    return reverse("models_registry:version", args=[model_version.pk])
 
 
-def _addresses(named: Sequence[Made | Released]) -> Mapping[str, str]:
-    """Return for each digest the page that says what else was made from it."""
-    digests = {each.best.digest for one in named for each in one.datasets}
+def _addresses(items: Sequence[Made | Released]) -> Mapping[str, str]:
+    """Return the usage page URL for each dataset digest."""
+    digests = {dataset.best.digest for item in items for dataset in item.datasets}
     return {digest: address_of_data(digest) for digest in digests if digest}
 
 

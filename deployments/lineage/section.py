@@ -1,4 +1,4 @@
-"""The lineage on the page of a model version, in a few lines (settings.MODEL_VERSION_SECTIONS)."""
+"""The lineage summary on a model version's page (settings.MODEL_VERSION_SECTIONS)."""
 
 from django.urls import reverse
 
@@ -10,7 +10,7 @@ from models_registry.sections import Section
 
 
 def lineage_section(version: ModelVersion, _caller: User) -> Section:
-    """Return data, training, releases and where it serves, with the way to the graph."""
+    """Return the version's datasets, runs, releases and current deployments, with a link to the graph."""
     graph = lineage_of_record(version, bounds=FOR_A_PAGE)
     context = {
         "url": reverse("deployments:model-version-lineage", args=[version.pk]),

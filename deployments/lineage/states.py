@@ -1,7 +1,7 @@
-"""Which states of data are meant by a digest: itself, and whatever pipelines prepared from it.
+"""Resolve a digest to a dataset version and the versions that pipelines derived from it.
 
-Who asks "this data is bad" means the features that were computed from it as well, even where a training
-names only those. The stages of every `dvc.lock` that names a state say what was made of it.
+If a dataset is bad, so are the features computed from it, even if a training run lists only the
+features. The stages in each `dvc.lock` record these derivations.
 """
 
 import re
@@ -20,12 +20,12 @@ from releases.models import DATA_KINDS, Evidence
 from releases.parsers.pins import ALGORITHMS, algorithm_of
 
 LONGEST: Final = 400
-"""Characters of a digest or a name that somebody may ask for."""
+"""The maximum length of a digest or name in a search."""
 MOST_STATES: Final = 100
 MOST_LOCKS: Final = 100
-"""Of each round: the newest that name one of the states."""
+"""The number of lock files read per round, newest first."""
 MOST_ROUNDS: Final = 4
-"""Locks that are followed one behind the other: raw data, features, a second pipeline's features …"""
+"""The maximum chain of lock files followed: raw data, features, a second pipeline's features, and so on."""
 _LEAST_DIGITS: Final = 8
 _HEXADECIMAL: Final = re.compile(r"[0-9a-fA-F]+(\.dir)?")
 _COMMIT: Final = re.compile(r"[0-9a-f]{40}")
@@ -34,10 +34,10 @@ _HASHES: Final = frozenset({"sha256", "sha512", "md5"})
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class State:
-    """A state of a data set.
+    """A version of a dataset.
 
     Attributes:
-        made_from: the name of what it was prepared from; empty for what was asked for.
+        made_from: the name of the dataset it was derived from. Empty for the requested version.
     """
 
     name: str
@@ -46,35 +46,35 @@ class State:
 
     @property
     def words(self) -> str:
-        """How the digest was made, in words."""
+        """The display name of the digest algorithm."""
         return ALGORITHMS[algorithm_of(self.digest)].words
 
     @property
     def is_plain(self) -> bool:
-        """Whether people read all of the digest, as the number of a table's version."""
+        """Whether to display the digest in full, as for a Delta table's version number."""
         return algorithm_of(self.digest) == "delta"
 
     @property
     def url(self) -> str:
-        """The page that says what was made from it."""
+        """The URL of the version's usage page."""
         return address_of_data(self.digest)
 
 
 def address_of_data(digest: str) -> str:
-    """Return the page that says what was made from the state with that digest."""
+    """Return the URL of the usage page for a dataset digest."""
     return f"{reverse('deployments:data')}?{urlencode({'q': digest})}"
 
 
-def is_digest(said: str) -> bool:
-    """Return whether somebody typed a digest; a name may look like one, such as 20261101."""
-    maker, separator, value = said.partition(":")
-    if separator and maker in ALGORITHMS and value:
+def is_digest(text: str) -> bool:
+    """Return whether the text looks like a digest. Some names do too, such as 20261101."""
+    prefix, separator, value = text.partition(":")
+    if separator and prefix in ALGORITHMS and value:
         return True
-    return len(said) >= _LEAST_DIGITS and _HEXADECIMAL.fullmatch(said) is not None
+    return len(text) >= _LEAST_DIGITS and _HEXADECIMAL.fullmatch(text) is not None
 
 
 def spellings(digest: str) -> frozenset[str]:
-    """Return how MLflow, locks and reports write the same digest: bare, or behind how it was made."""
+    """Return the equivalent forms of a digest, with and without the algorithm prefix."""
     algorithm, value = algorithm_of(digest), digest.rpartition(":")[2]
     if algorithm in _HASHES:
         return frozenset({value, f"{algorithm}:{value}"})
@@ -84,67 +84,69 @@ def spellings(digest: str) -> frozenset[str]:
 
 
 def spelt(states: Iterable[State]) -> frozenset[str]:
-    """Return every way to write one of the states."""
-    return frozenset(each for state in states for each in spellings(state.digest))
+    """Return every form of the versions' digests."""
+    return frozenset(form for state in states for form in spellings(state.digest))
 
 
 def states_of(digest: str, *, reader: User, remarks: list[str]) -> list[State]:
-    """Return the state with that digest, and what was prepared from it as far as the reader may see."""
-    found = {digest: State(name="", digest=digest)}
-    newest = [found[digest]]
+    """Return the dataset version with this digest, and the derived versions that the reader can view."""
+    versions = {digest: State(name="", digest=digest)}
+    newest = [versions[digest]]
     for _ in range(MOST_ROUNDS):
         locks = _locks_with(spelt(newest), reader)
         if len(locks) > MOST_LOCKS:
             remarks.append(
-                f"What was prepared from it was looked for in the newest {MOST_LOCKS} locks."
+                f"Only the newest {MOST_LOCKS} lock files were searched for derived datasets."
             )
         newest = []
-        known = spelt(found.values())
+        known_digests = spelt(versions.values())
         for lock in locks[:MOST_LOCKS]:
-            for state in _prepared(lock, known):
-                if state.digest not in found and not spellings(state.digest) & known:
-                    found[state.digest] = state
+            for state in _prepared(lock, known_digests):
+                if state.digest not in versions and not spellings(state.digest) & known_digests:
+                    versions[state.digest] = state
                     newest.append(state)
-        if not newest or len(found) > MOST_STATES:
+        if not newest or len(versions) > MOST_STATES:
             break
-    if len(found) > MOST_STATES:
-        remarks.append(f"Only {MOST_STATES} states that were prepared from it were followed.")
-    return list(found.values())[:MOST_STATES]
+    if len(versions) > MOST_STATES:
+        remarks.append(f"Only {MOST_STATES} derived dataset versions were followed.")
+    return list(versions.values())[:MOST_STATES]
 
 
 def records_with(digests: Collection[str]) -> Q:
-    """Return the condition that a model version's run names one of the digests."""
+    """Return a filter for model versions whose run references one of the digests."""
     return _any(
-        Q(datasets__contains=[{key: each}]) for each in digests for key in ("digest", "said")
+        Q(datasets__contains=[{key: digest}]) for digest in digests for key in ("digest", "said")
     )
 
 
 def reports_with(digests: Collection[str]) -> Q:
-    """Return the condition that a lock or a report names one of the digests."""
-    named = _any(Q(facts__contains={"datasets": [{"digest": each}]}) for each in digests)
-    return Q(kind__in=DATA_KINDS) & named
+    """Return a filter for lock files and reports that reference one of the digests."""
+    references_digest = _any(
+        Q(facts__contains={"datasets": [{"digest": digest}]}) for digest in digests
+    )
+    return Q(kind__in=DATA_KINDS) & references_digest
 
 
 def states_named(name: str, *, reader: User, most: int) -> list[tuple[State, int]]:
-    """Return the states of the data sets of that name, with how often each is named, the newest first."""
+    """Return the versions of the named dataset, newest first, each with its number of references."""
     counts: dict[State, int] = {}
-    for each in _named(name, reader, most):
-        state = State(name=name, digest=each["digest"])
+    for reference in _named(name, reader, most):
+        state = State(name=name, digest=reference["digest"])
         if state.digest:
             counts[state] = counts.get(state, 0) + 1
     return list(counts.items())
 
 
-def _named(name: str, reader: User, most: int) -> Iterator[Mapping[str, Any]]:
+def _named(name: str, reader: User, limit: int) -> Iterator[Mapping[str, Any]]:
     records = ModelVersion.objects.visible_to(reader).filter(datasets__contains=[{"name": name}])
     reports = Evidence.objects.visible_to(reader).filter(
         kind__in=DATA_KINDS, facts__contains={"datasets": [{"name": name}]}
     )
     rows = [
-        *records.order_by("-pk").values_list("datasets", flat=True)[:most],
-        *reports.order_by("-pk").values_list("facts__datasets", flat=True)[:most],
+        *records.order_by("-pk").values_list("datasets", flat=True)[:limit],
+        *reports.order_by("-pk").values_list("facts__datasets", flat=True)[:limit],
     ]
-    return (each for row in rows for each in row if each["name"] == name)
+    return (dataset for row in rows for dataset in row if dataset["name"] == name)
 
 
 def _locks_with(digests: Collection[str], reader: User) -> list[Mapping[str, Any]]:
@@ -153,26 +155,28 @@ def _locks_with(digests: Collection[str], reader: User) -> list[Mapping[str, Any
 
 
 def _prepared(lock: Mapping[str, Any], digests: frozenset[str]) -> Iterator[State]:
-    """Yield what the stages of a lock made of one of the states, directly or by steps."""
-    digest_of = {each["name"]: each["digest"] for each in (*lock["results"], *lock["datasets"])}
-    makes: dict[str, list[str]] = defaultdict(list)
+    """Yield the datasets that a lock file's stages derive from the digests, directly or indirectly."""
+    digest_of = {
+        dataset["name"]: dataset["digest"] for dataset in (*lock["results"], *lock["datasets"])
+    }
+    outputs_by_input: dict[str, list[str]] = defaultdict(list)
     for stage in lock["stages"]:
         for path in stage["reads"]:
-            makes[path] += stage["makes"]
-    waiting = [name for name, digest in digest_of.items() if spellings(digest) & digests]
-    reached = set(waiting)
-    while waiting:
-        path = waiting.pop()
-        for made in makes[path]:
-            if made not in reached:
-                reached.add(made)
-                waiting.append(made)
-                if digest := digest_of.get(made):
-                    yield State(name=made, digest=digest, made_from=path)
+            outputs_by_input[path] += stage["makes"]
+    stack = [name for name, digest in digest_of.items() if spellings(digest) & digests]
+    reached = set(stack)
+    while stack:
+        path = stack.pop()
+        for output in outputs_by_input[path]:
+            if output not in reached:
+                reached.add(output)
+                stack.append(output)
+                if digest := digest_of.get(output):
+                    yield State(name=output, digest=digest, made_from=path)
 
 
 def _any(conditions: Iterable[Q]) -> Q:
     joined = Q()
-    for each in conditions:
-        joined |= each
+    for condition in conditions:
+        joined |= condition
     return joined

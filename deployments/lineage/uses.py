@@ -1,7 +1,7 @@
-"""What was made from a state of data: the lineage the other way round.
+"""Reverse lineage: find everything that was built from a dataset version.
 
-It answers "this data is bad: what runs on it?". So what serves now, and what is on its way, is never cut; of
-the rest the newest are shown, and a sentence says how many more there are.
+This answers "this data is bad, so what is affected?". Deployed and pending versions are never
+truncated. Of the others, only the newest are listed, with a note on the total.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -39,11 +39,12 @@ _ENDED_BADLY: Final = (ChangeRequestState.FAILED, ChangeRequestState.ERRORED)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Use:
-    """A version that was made from it.
+    """An artifact version built from the dataset version.
 
     Attributes:
-        through: by which data sets, and who says so, in words.
-        only_in: ids of the releases of which a report says so; empty where it is said of the version.
+        through: the linking datasets and their sources, as display text.
+        only_in: the releases whose reports make the link. Empty if it applies to the version
+            itself.
     """
 
     pk: int
@@ -54,13 +55,13 @@ class Use:
     only_in: frozenset[int]
 
     def is_in(self, release: int) -> bool:
-        """Return whether what a release brings of it was made from the data."""
+        """Return whether the link applies to this version in the given release."""
         return not self.only_in or release in self.only_in
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Serving:
-    """One that serves in an environment now."""
+    """An affected version that is currently deployed to an environment."""
 
     use: Use
     environment: str
@@ -73,7 +74,7 @@ class Serving:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Coming:
-    """A change request that would bring some of them somewhere, or did perhaps: nobody can tell."""
+    """A change request that would deploy affected versions, or whose outcome is unknown."""
 
     label: str
     url: str
@@ -86,12 +87,12 @@ class Coming:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Uses:
-    """The answer.
+    """The usage of a dataset version.
 
     Attributes:
-        names: what the data is called.
-        states: what was asked for, and what was prepared from it.
-        versions: everything that is shown, what serves or comes among it.
+        names: the names of the dataset.
+        states: the requested version and those derived from it.
+        versions: all listed artifact versions, including deployed and pending ones.
     """
 
     digest: str
@@ -104,29 +105,29 @@ class Uses:
 
     @property
     def prepared(self) -> list[State]:
-        """The states that pipelines made of it."""
-        return [each for each in self.states if each.made_from]
+        """The derived dataset versions."""
+        return [state for state in self.states if state.made_from]
 
 
 @dataclass(slots=True)
 class _Named:
-    """Who names one of the states, by id."""
+    """The IDs of the artifact versions that reference the dataset versions."""
 
     versions: set[int]
     direct: set[int]
-    """Data sets in the catalog: one of the states each."""
+    """Dataset artifacts that have one of the digests themselves."""
     releases: dict[int, set[int]] = field(default_factory=dict)
-    """Versions in releases of which a report as a whole names it: version → releases."""
+    """Versions referenced through a release-level report: version ID → release IDs."""
 
     @property
     def everybody(self) -> set[int]:
-        """Every version that may have been made from it."""
+        """The IDs of all versions that may be affected."""
         return self.versions | self.direct | self.releases.keys()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Place:
-    """What serves in an environment: which version, brought by which change request."""
+    """A version that is deployed to an environment, and its change request."""
 
     environment: Environment
     version: int
@@ -137,22 +138,22 @@ class _Place:
 
 
 def uses_of(digest: str, *, reader: User, most: int) -> Uses:
-    """Return what was made from the state with that digest, as far as the reader may see.
+    """Return the usage of the dataset version with this digest, in the projects the reader can view.
 
     Args:
-        most: versions that are shown beside those that serve or are on their way.
+        most: the maximum number of versions listed besides deployed and pending ones.
     """
     remarks: list[str] = []
     states = states_of(digest, reader=reader, remarks=remarks)
-    named = _named(states, reader)
-    places = _places(named, reader)
-    requests = _requests(named, reader)
-    shown = _shown(named, places, requests, most, remarks)
-    known = known_of(shown, at=None)
-    found = (_use(known[each.pk], states, named) for each in shown)
-    uses = {use.pk: use for use in found if use is not None}
-    names = _names(known.values(), states[0])
-    remarks.extend(_doubts(digest, names, named, reader))
+    references = _named(states, reader)
+    places = _places(references, reader)
+    requests = _requests(references, reader)
+    shown = _shown(references, places, requests, most, remarks)
+    details = known_of(shown, at=None)
+    candidates = (_use(details[version.pk], states, references) for version in shown)
+    uses = {use.pk: use for use in candidates if use is not None}
+    names = _names(details.values(), states[0])
+    remarks.extend(_doubts(digest, names, references, reader))
     return Uses(
         digest=digest,
         names=names,
@@ -165,104 +166,110 @@ def uses_of(digest: str, *, reader: User, most: int) -> Uses:
 
 
 def _named(states: Sequence[State], reader: User) -> _Named:
-    """Read who names one of the states; five queries."""
+    """Find the versions that reference the dataset versions. Runs five queries."""
     digests = spelt(states)
     records = ModelVersion.objects.visible_to(reader).filter(records_with(digests))
     reports = Evidence.objects.visible_to(reader).filter(reports_with(digests))
     direct = ArtifactVersion.objects.visible_to(reader).filter(
         artifact__kind=ArtifactKind.DATASET, digest__in=digests
     )
-    said = list(reports.values_list("pk", "artifact_version_id", "release_id"))
-    named = _Named(
+    report_rows = list(reports.values_list("pk", "artifact_version_id", "release_id"))
+    references = _Named(
         versions={pk for pk in records.values_list("artifact_version_id", flat=True) if pk}
-        | {version for _, version, _ in said if version},
+        | {version for _, version, _ in report_rows if version},
         direct=set(direct.values_list("pk", flat=True)),
     )
     items = ReleaseItem.objects.filter(
-        release__in=_releases_that_say_so(said),
+        release__in=_releases_that_say_so(report_rows),
         artifact_version__artifact__kind=ArtifactKind.MODEL,
     )
     for version, release in items.values_list("artifact_version_id", "release_id"):
-        named.releases.setdefault(version, set()).add(release)
-    return named
+        references.releases.setdefault(version, set()).add(release)
+    return references
 
 
-def _releases_that_say_so(said: Iterable[tuple[int, int | None, int | None]]) -> list[int]:
-    """Return the releases of which a report that still counts names the data, of these reports."""
-    meant = {report: release for report, _, release in said if release}
-    counting = reports_of(set(meant.values()))
-    return [release for release, rows in counting.items() if any(row.pk in meant for row in rows)]
+def _releases_that_say_so(report_rows: Iterable[tuple[int, int | None, int | None]]) -> list[int]:
+    """Return the releases for which one of these reports is still current."""
+    matching = {report: release for report, _, release in report_rows if release}
+    current = reports_of(set(matching.values()))
+    return [release for release, rows in current.items() if any(row.pk in matching for row in rows)]
 
 
-def _places(named: _Named, reader: User) -> list[_Place]:
-    """Return where one of them serves; four queries."""
-    versions = ArtifactVersion.objects.filter(pk__in=named.everybody)
+def _places(references: _Named, reader: User) -> list[_Place]:
+    """Return where the affected versions are deployed. Runs four queries."""
+    versions = ArtifactVersion.objects.filter(pk__in=references.everybody)
     artifacts = dict(versions.values_list("artifact_id", "artifact__project_id"))
     visible = Environment.objects.visible_to(reader).filter(project__in=set(artifacts.values()))
-    environments = {each.pk: each for each in visible.select_related("project")}
+    environments = {
+        environment.pk: environment for environment in visible.select_related("project")
+    }
     champions = champions_in(environments, artifacts)
     serving = {
-        place: champion
-        for (place, _), champion in champions.items()
-        if champion.version.pk in named.everybody
+        environment_id: champion
+        for (environment_id, _), champion in champions.items()
+        if champion.version.pk in references.everybody
     }
-    brought = ChangeRequest.objects.filter(number__in={each.number for each in champions.values()})
-    release_of = dict(brought.values_list("number", "release_id"))
+    included = ChangeRequest.objects.filter(
+        number__in={champion.number for champion in champions.values()}
+    )
+    release_of = dict(included.values_list("number", "release_id"))
     return [
         _Place(
-            environment=environments[place],
+            environment=environments[environment_id],
             version=champion.version.pk,
             release=release_of[champion.number],
             name=champion.release,
             number=champion.number,
             since=champion.since,
         )
-        for place, champion in serving.items()
+        for environment_id, champion in serving.items()
     ]
 
 
-def _requests(named: _Named, reader: User) -> list[ChangeRequest]:
-    """Return the change requests that would bring one of them somewhere, the newest first; three queries.
+def _requests(references: _Named, reader: User) -> list[ChangeRequest]:
+    """Return the change requests that would deploy an affected version, newest first. Runs three queries.
 
-    Also those that did not arrive, where nobody knows whether all that they had changed was put back.
+    Includes failed requests that left their environment in an unknown state.
     """
-    found = ChangeRequest.objects.visible_to(reader)
-    found = found.filter(release__items__artifact_version__in=named.everybody).distinct()
-    ended = found.filter(state__in=_ENDED_BADLY)
+    requests = ChangeRequest.objects.visible_to(reader)
+    requests = requests.filter(release__items__artifact_version__in=references.everybody).distinct()
+    ended = requests.filter(state__in=_ENDED_BADLY)
     places = Environment.objects.filter(pk__in=ended.values("environment"))
-    doubted = [doubt.number for _, now in what_runs(places) for doubt in now.doubts]
-    found = found.filter(~Q(state__in=FINAL) | Q(number__in=doubted))
-    related = found.select_related("project", "environment", "release")
+    unknown_numbers = [unknown.number for _, state in what_runs(places) for unknown in state.doubts]
+    requests = requests.filter(~Q(state__in=FINAL) | Q(number__in=unknown_numbers))
+    related = requests.select_related("project", "environment", "release")
     return list(related.prefetch_related("release__items").order_by("-number"))
 
 
 def _shown(
-    named: _Named,
+    references: _Named,
     places: Iterable[_Place],
     requests: Iterable[ChangeRequest],
-    most: int,
+    limit: int,
     remarks: list[str],
 ) -> list[ArtifactVersion]:
-    """Return what serves or comes, and the newest of the rest; one query."""
-    urgent = {each.version for each in places} | named.direct
-    urgent |= {item.artifact_version_id for each in requests for item in each.release.items.all()}
-    others = sorted(named.everybody - urgent, reverse=True)
-    if len(others) > most:
+    """Return the deployed and pending versions, and the newest of the others. Runs one query."""
+    required = {place.version for place in places} | references.direct
+    required |= {
+        item.artifact_version_id for request in requests for item in request.release.items.all()
+    }
+    others = sorted(references.everybody - required, reverse=True)
+    if len(others) > limit:
         remarks.append(
-            f"Of those that neither serve nor are on their way, the newest {most} of {len(others)} are shown."
+            f"Showing the newest {limit} of {len(others)} versions that are neither deployed nor pending."
         )
-    kept = (urgent & named.everybody) | set(others[:most])
-    rows = ArtifactVersion.objects.filter(pk__in=kept).select_related("artifact__project")
+    selected = (required & references.everybody) | set(others[:limit])
+    rows = ArtifactVersion.objects.filter(pk__in=selected).select_related("artifact__project")
     return list(rows.order_by("-pk"))
 
 
-def _use(known: Known, states: Sequence[State], named: _Named) -> Use | None:
-    """Return the use; None for a version whose newest reports name none of the states any more."""
+def _use(known: Known, states: Sequence[State], references: _Named) -> Use | None:
+    """Return the version's usage, or None if its latest reports no longer reference the dataset."""
     version = known.version
     direct = list(_through(known, states))
-    if version.pk in named.direct:
-        direct.append("the data itself, in the catalog")
-    releases = named.releases.get(version.pk, set())
+    if version.pk in references.direct:
+        direct.append("the dataset itself, registered as an artifact")
+    releases = references.releases.get(version.pk, set())
     if not direct and not releases:
         return None
     page = reverse("releases:artifact-version", args=[version.pk])
@@ -271,53 +278,54 @@ def _use(known: Known, states: Sequence[State], named: _Named) -> Use | None:
         project=version.artifact.project.slug,
         name=str(version),
         url=reverse("models_registry:version", args=[known.record.pk]) if known.record else page,
-        through=list(dict.fromkeys(direct)) or ["named by a report about its release"],
+        through=list(dict.fromkeys(direct)) or ["listed in a report on its release"],
         only_in=frozenset() if direct else frozenset(releases),
     )
 
 
 def _through(known: Known, states: Sequence[State]) -> Iterator[str]:
-    meant = {spelling: state for state in states for spelling in spellings(state.digest)}
+    matching = {spelling: state for state in states for spelling in spellings(state.digest)}
     for dataset in known.datasets:
         for pin in dataset.pins:
-            state = meant.get(pin.digest)
+            state = matching.get(pin.digest)
             if state is not None:
-                made = f", prepared from {state.made_from}" if state.made_from else ""
-                yield f"{dataset.name}{made} ({pin.said_by})"
+                origin = f", derived from {state.made_from}" if state.made_from else ""
+                yield f"{dataset.name}{origin} ({pin.said_by})"
 
 
 def _names(known: Iterable[Known], state: State) -> list[str]:
-    meant = spellings(state.digest)
-    named = (
+    matching = spellings(state.digest)
+    references = (
         dataset.name
-        for each in known
-        for dataset in each.datasets
-        if any(pin.digest in meant for pin in dataset.pins)
+        for details in known
+        for dataset in details.datasets
+        if any(pin.digest in matching for pin in dataset.pins)
     )
-    return sorted(set(named))
+    return sorted(set(references))
 
 
-def _doubts(digest: str, names: Sequence[str], named: _Named, reader: User) -> Iterator[str]:
-    """Yield how many others name the data, but not its state: nobody can say that they are not affected.
+def _doubts(digest: str, names: Sequence[str], references: _Named, reader: User) -> Iterator[str]:
+    """Yield a note on versions that reference the dataset by a weak digest and so may be affected.
 
-    Two of MLflow's own digests are made alike, so that another one is of another state (docs/adr/0026).
+    MLflow computes its own digests consistently, so two different ones mean different versions
+    (docs/adr/0026).
     """
     shown = names[:_MOST_NAMES]
-    poor = Q()
+    weak_digest = Q()
     for name in shown:
         for strength in (NONE,) if algorithm_of(digest) == "mlflow" else (NONE, WEAK):
-            poor |= Q(datasets__contains=[{"name": name, "strength": strength}])
+            weak_digest |= Q(datasets__contains=[{"name": name, "strength": strength}])
     rows = (
-        ModelVersion.objects.visible_to(reader).filter(poor)
+        ModelVersion.objects.visible_to(reader).filter(weak_digest)
         if shown
         else ModelVersion.objects.none()
     )
-    count = rows.exclude(artifact_version__in=named.everybody).count()
+    count = rows.exclude(artifact_version__in=references.everybody).count()
     if count:
-        others = "1 other version names" if count == 1 else f"{count} other versions name"
+        others = "1 other version references" if count == 1 else f"{count} other versions reference"
         yield (
-            f"{others} {', '.join(shown)} by a digest that does not identify the content, and may have been "
-            "made from this state too."
+            f"{others} {', '.join(shown)} by a digest that does not identify the content, and "
+            "may also be affected."
         )
 
 
@@ -342,8 +350,8 @@ def _serving(places: Iterable[_Place], uses: dict[int, Use]) -> Iterator[Serving
 def _coming(requests: Iterable[ChangeRequest], uses: dict[int, Use]) -> Iterator[Coming]:
     for request in requests:
         ids = [item.artifact_version_id for item in request.release.items.all()]
-        brought = [uses[pk] for pk in ids if pk in uses and uses[pk].is_in(request.release_id)]
-        if brought:
+        included = [uses[pk] for pk in ids if pk in uses and uses[pk].is_in(request.release_id)]
+        if included:
             yield Coming(
                 label=request.label,
                 url=address_of(request.number),
@@ -351,7 +359,7 @@ def _coming(requests: Iterable[ChangeRequest], uses: dict[int, Use]) -> Iterator
                 project=request.project.slug,
                 environment=request.environment.name,
                 release=request.release.version,
-                names=[use.name for use in brought],
+                names=[use.name for use in included],
             )
 
 
@@ -360,11 +368,11 @@ def _remarks(states: Sequence[State], reader: User, *, found_any: bool) -> Itera
         records_with(spelt(states)), artifact_version=None
     )
     if count := unfinished.count():
-        who = "1 model version" if count == 1 else f"{count} model versions"
-        yield f"Named by {who} whose intake is not complete; no release has them yet."
+        subject = "1 model version" if count == 1 else f"{count} model versions"
+        yield f"Also referenced by {subject} whose import is incomplete, so no release is affected yet."
     known = ALGORITHMS[algorithm_of(states[0].digest)]
     if found_any and known.strength != STRONG:
         yield (
-            f"The digest is {known.words}, {known.proves}: other content may have the same one, so not "
-            "everything here need have been made from this data."
+            f"The digest is {known.words}, {known.proves}. Different content can have the "
+            "same digest, so some of these results may not be affected."
         )

@@ -1,1 +1,1 @@
-"""What was measured of an artifact while it ran in an environment, with its releases marked."""
+"""The metric history of an artifact in an environment."""

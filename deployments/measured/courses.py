@@ -1,7 +1,7 @@
-"""The course of each metric: from ``metrics`` reports about the versions that ran there.
+"""Build metric time series from the ``metrics`` reports of deployed versions.
 
-What CI measured before a version came counts from the moment at which it came. What a monitor sends later
-about the same version counts when it was sent, as long as the version ran there.
+A value reported before a version was deployed is plotted at its deployment time. A later value is
+plotted at its own time, if the version was still deployed.
 """
 
 from collections import defaultdict
@@ -17,12 +17,12 @@ from releases.parsers.known import kind_named
 
 MOST_ARRIVALS: Final = 50
 MOST_REPORTS: Final = 2000
-"""The newest ones."""
+"""Only the newest reports are read."""
 
 
 @dataclass(frozen=True)
 class Arrival:
-    """A version that came with a release, and until when it was there."""
+    """The period in which a version was deployed."""
 
     at: datetime
     version: str
@@ -33,7 +33,7 @@ class Arrival:
 
 
 class Point(NamedTuple):
-    """One value."""
+    """A metric value."""
 
     at: datetime
     value: float
@@ -42,14 +42,14 @@ class Point(NamedTuple):
 
 @dataclass(frozen=True)
 class Course:
-    """One metric over time."""
+    """The time series of one metric."""
 
     name: str
     points: Sequence[Point]
 
 
 def arrivals_of(environment: Environment, artifact: str) -> list[Arrival]:
-    """Return when versions of the artifact came, the oldest first; one query."""
+    """Return the periods in which the artifact's versions were deployed, oldest first. Runs one query."""
     rows = (
         Deployment.objects.filter(
             environment=environment,
@@ -65,48 +65,49 @@ def arrivals_of(environment: Environment, artifact: str) -> list[Arrival]:
             "change_request_id",
         )[:MOST_ARRIVALS]
     )
-    found: list[Arrival] = []
+    periods: list[Arrival] = []
     until = None
     for at, version, version_id, release, number in rows:
-        if at is not None:  # a deployment that succeeded has ended
-            found.append(Arrival(at, version, version_id, release, number, until))
+        if at is not None:  # always true for a succeeded deployment
+            periods.append(Arrival(at, version, version_id, release, number, until))
             until = at
-    return found[::-1]
+    return periods[::-1]
 
 
-def courses_of(environment: Environment, arrivals: Sequence[Arrival]) -> list[Course]:
-    """Return the metrics by name; one query.
+def courses_of(environment: Environment, periods: Sequence[Arrival]) -> list[Course]:
+    """Return the time series, sorted by name. Runs one query.
 
-    A version may run in several environments: a report whose ``environment`` names another one is left out.
+    A version can be deployed to several environments, so reports for another ``environment`` are
+    skipped.
     """
     reports: dict[int, list[tuple[datetime, dict[str, float]]]] = defaultdict(list)
     rows = Evidence.objects.filter(
-        kind="metrics", artifact_version__in={each.version_id for each in arrivals}
+        kind="metrics", artifact_version__in={period.version_id for period in periods}
     ).order_by("-id")
     newest = rows.values_list("artifact_version", "added_at", "facts")[:MOST_REPORTS]
     for version, at, facts in reversed(newest):
         if facts.get("environment", environment.name) in environment.names:
             reports[version].append((at, dict(_numbers(facts))))
     points: dict[str, list[Point]] = defaultdict(list)
-    for arrival in arrivals:
-        for at, values in _while_there(arrival, reports[arrival.version_id]):
+    for period in periods:
+        for at, values in _while_there(period, reports[period.version_id]):
             for name, value in values.items():
-                points[name].append(Point(at, value, arrival.version))
-    return [Course(name, found) for name, found in sorted(points.items())]
+                points[name].append(Point(at, value, period.version))
+    return [Course(name, metric_points) for name, metric_points in sorted(points.items())]
 
 
 def _while_there(
-    arrival: Arrival, reports: Iterable[tuple[datetime, dict[str, float]]]
+    period: Arrival, reports: Iterable[tuple[datetime, dict[str, float]]]
 ) -> Iterator[tuple[datetime, dict[str, float]]]:
     before: dict[str, float] = {}
     later = []
     for at, values in reports:
-        if at <= arrival.at:
+        if at <= period.at:
             before |= values
-        elif arrival.until is None or at < arrival.until:
+        elif period.until is None or at < period.until:
             later.append((at, values))
     if before:
-        yield arrival.at, before
+        yield period.at, before
     yield from later
 
 

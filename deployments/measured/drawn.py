@@ -1,4 +1,4 @@
-"""Courses as lines: what ``deployments/measured.html`` draws."""
+"""Lay out metric time series as SVG line charts."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -12,12 +12,12 @@ WIDTH: Final = 1000
 HEIGHT: Final = 120
 _EDGE: Final = 8
 MOST: Final = 12
-"""Charts on a page; those that change most come first."""
+"""The number of charts per page. The metrics that vary most come first."""
 
 
 @dataclass(frozen=True)
 class Mark:
-    """Where a release came."""
+    """The position of a deployment on the time axis."""
 
     x: float
     arrival: Arrival
@@ -25,33 +25,35 @@ class Mark:
 
 @dataclass(frozen=True)
 class Chart:
-    """One metric."""
+    """The chart of one metric."""
 
     name: str
     newest: str
     span: str
     lines: Sequence[str]
-    """Points of a polyline each, one for each version."""
+    """The ``points`` of one polyline per version."""
     dots: Sequence[tuple[float, float]]
     marks: Sequence[Mark]
 
 
-def charts_of(courses: Sequence[Course], arrivals: Sequence[Arrival], now: datetime) -> list[Chart]:
-    """Return the metrics that change most, relative to themselves, before the others."""
-    ranked = sorted(courses, key=lambda course: (-_change(course.points), course.name))
-    return [_chart(each, arrivals, now) for each in ranked[:MOST]]
+def charts_of(
+    all_series: Sequence[Course], periods: Sequence[Arrival], now: datetime
+) -> list[Chart]:
+    """Return the charts, ordered by each metric's relative variation."""
+    ranked = sorted(all_series, key=lambda series: (-_change(series.points), series.name))
+    return [_chart(series, periods, now) for series in ranked[:MOST]]
 
 
 def _change(points: Sequence[Point]) -> float:
-    values = [each.value for each in points]
-    largest = max(abs(each) for each in values) or 1.0
+    values = [point.value for point in points]
+    largest = max(abs(value) for value in values) or 1.0
     return (max(values) - min(values)) / largest
 
 
-def _chart(course: Course, arrivals: Sequence[Arrival], now: datetime) -> Chart:
-    values = [each.value for each in course.points]
+def _chart(series: Course, periods: Sequence[Arrival], now: datetime) -> Chart:
+    values = [point.value for point in series.points]
     low, high = min(values), max(values)
-    begin = arrivals[0].at
+    begin = periods[0].at
     seconds = (now - begin).total_seconds() or 1.0
 
     def x(at: datetime) -> float:
@@ -62,29 +64,29 @@ def _chart(course: Course, arrivals: Sequence[Arrival], now: datetime) -> Chart:
         return round(HEIGHT - _EDGE - part * (HEIGHT - 2 * _EDGE), 1)
 
     lines = []
-    for version, found in groupby(course.points, key=lambda each: each.version):
-        points = [(each.at, each.value) for each in found]
-        # Until something newer is known, the last value is what one knows of it.
-        points.append((_end_of(version, points[-1][0], arrivals) or now, points[-1][1]))
+    for version, version_points in groupby(series.points, key=lambda point: point.version):
+        points = [(point.at, point.value) for point in version_points]
+        # Extend the last value to the end of the version's period.
+        points.append((_end_of(version, points[-1][0], periods) or now, points[-1][1]))
         lines.append(" ".join(f"{x(at)},{y(value)}" for at, value in points))
     span = f"{low:g} to {high:g}" if high > low else ""
     return Chart(
-        name=course.name,
-        newest=_newest(course.points[-1], arrivals[-1]),
+        name=series.name,
+        newest=_newest(series.points[-1], periods[-1]),
         span=span,
         lines=lines,
-        dots=[(x(each.at), y(each.value)) for each in course.points],
-        marks=[Mark(x(each.at), each) for each in arrivals],
+        dots=[(x(point.at), y(point.value)) for point in series.points],
+        marks=[Mark(x(period.at), period) for period in periods],
     )
 
 
-def _newest(point: Point, arrival: Arrival) -> str:
-    """Return the last value; it says nothing of now when another version has come since."""
-    is_now = point.version == arrival.version
-    return f"{point.value:g} now" if is_now else f"{point.value:g} last, of {point.version}"
+def _newest(point: Point, period: Arrival) -> str:
+    """Format the last value, naming its version if another one has been deployed since."""
+    is_now = point.version == period.version
+    return f"{point.value:g} now" if is_now else f"last value {point.value:g}, from {point.version}"
 
 
-def _end_of(version: str, at: datetime, arrivals: Sequence[Arrival]) -> datetime | None:
-    """Return until when the version was there that was measured then."""
-    stays = [each for each in arrivals if each.version == version and each.at <= at]
-    return stays[-1].until if stays else None
+def _end_of(version: str, at: datetime, periods: Sequence[Arrival]) -> datetime | None:
+    """Return the end of the version's period that includes the given time."""
+    matching = [period for period in periods if period.version == version and period.at <= at]
+    return matching[-1].until if matching else None

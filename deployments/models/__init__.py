@@ -1,4 +1,4 @@
-"""The nouns of the act."""
+"""Models for targets, deployments and observations."""
 
 from deployments.models.deployment import (
     OPEN_STEPS,

@@ -1,4 +1,4 @@
-"""Deployments: attempts to carry out a change request, under a lease, step by step."""
+"""Deployments and their steps."""
 
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
@@ -16,10 +16,10 @@ if TYPE_CHECKING:
 
 
 class DeploymentState(models.TextChoices):
-    """Where the attempt stands. Failed is a definite no; errored means that nobody could tell."""
+    """A deployment's state. Failed is a definite failure, and errored means the outcome is unknown."""
 
     RUNNING = "running", "Running"
-    WAITING = "waiting", "Waiting for somebody outside"
+    WAITING = "waiting", "Waiting for result"
     SUCCEEDED = "succeeded", "Succeeded"
     FAILED = "failed", "Failed"
     ERRORED = "errored", "Errored"
@@ -29,40 +29,38 @@ UNFINISHED = (DeploymentState.RUNNING, DeploymentState.WAITING)
 
 
 class DeploymentQuerySet(models.QuerySet["Deployment"]):
-    """Reads of deployments."""
-
     def visible_to(self, user: "User") -> "DeploymentQuerySet":
-        """Return the deployments of the projects this account may see."""
+        """Return the deployments in projects that the user can view."""
         return self.filter(environment__project__in=Project.objects.visible_to(user))
 
     def unfinished(self) -> "DeploymentQuerySet":
-        """Return those that somebody must still bring to an end."""
+        """Return running and waiting deployments."""
         return self.filter(state__in=UNFINISHED)
 
     def abandoned(self) -> "DeploymentQuerySet":
-        """Return those whose worker stopped renewing its lease, and whose next try is due."""
+        """Return running deployments whose lease has expired and whose next attempt is due."""
         now = timezone.now()
         return self.filter(state=DeploymentState.RUNNING, lease_until__lte=now).filter(
             models.Q(try_again_at=None) | models.Q(try_again_at__lte=now)
         )
 
     def suspended(self) -> "DeploymentQuerySet":
-        """Return those that wait for their timer, except for a retry of an unavailable target."""
+        """Return deployments that wait for their timer, except for a retry of an unavailable target."""
         return self.filter(
             state=DeploymentState.RUNNING, lease_holder="", tries=0, try_again_at__gt=timezone.now()
         )
 
     def from_a_later_clock(self) -> "DeploymentQuerySet":
-        """Return those with a lease that is longer than any: the clock was set back since it was given."""
+        """Return deployments whose lease is longer than the maximum, because the clock was set back."""
         longest = timezone.now() + timedelta(seconds=settings.CARRY_OUT_LEASE_SECONDS)
         return self.filter(state=DeploymentState.RUNNING, lease_until__gt=longest)
 
     def overdue(self) -> "DeploymentQuerySet":
-        """Return those for which somebody outside should have spoken by now."""
+        """Return waiting deployments whose deadline has passed."""
         return self.filter(state=DeploymentState.WAITING, give_up_at__lte=timezone.now())
 
     def lock_with_request(self, pk: int) -> "Deployment":
-        """Lock the change request, then the deployment: the order in which everybody locks the two."""
+        """Lock the change request and then the deployment. All callers must use this order."""
         number = self.values_list("change_request_id", flat=True).get(pk=pk)
         change_request = lock_change_request(number)
         deployment = self.select_for_update(of=("self",), no_key=True).get(pk=pk)
@@ -72,7 +70,7 @@ class DeploymentQuerySet(models.QuerySet["Deployment"]):
 
 
 class Deployment(models.Model):
-    """One attempt. The row is the work; whoever holds the lease does it."""
+    """One attempt to deploy a change request. The worker that holds the lease runs it."""
 
     change_request = models.ForeignKey(ChangeRequest, models.PROTECT, related_name="deployments")
     environment = models.ForeignKey(Environment, models.PROTECT, related_name="deployments")
@@ -80,25 +78,25 @@ class Deployment(models.Model):
         max_length=10, choices=DeploymentState, default=DeploymentState.RUNNING
     )
     reason = models.TextField(blank=True)
-    """Why it failed or errored, in the cluster's own words. Set while it still runs: it is being put back."""
+    """Why the deployment failed or errored. If set while it is running, a rollback is in progress."""
     by_freeze = models.BooleanField(default=False, db_default=False)
-    """Whether it is, or was, put back because a freeze began."""
+    """Whether the rollback was caused by a freeze."""
     started_at = models.DateTimeField(auto_now_add=True)
     finished_at = models.DateTimeField(null=True, blank=True)
     give_up_at = models.DateTimeField()
     lease_holder = models.CharField(max_length=120, blank=True)
-    """Who does the work now; empty when it was let go on purpose."""
+    """The worker that holds the lease. Empty after the lease is released."""
     lease_until = models.DateTimeField()
     tries = models.PositiveSmallIntegerField(default=0)
-    """How often in a row the target did not answer."""
+    """The number of consecutive attempts in which the target did not respond."""
     try_again_at = models.DateTimeField(null=True, blank=True)
     """When a suspended deployment is resumed, or an unavailable target is retried."""
     is_to_take_back = models.BooleanField(default=False, db_default=False)
-    """Whether the portal has yet to ask for the way back, since it failed its verification."""
+    """Whether an automatic rollback request still has to be submitted after failed verification."""
     replaced_by = models.BigIntegerField(null=True, blank=True)
-    """The later deployment since which nothing that this one put there, or left in doubt, is left."""
+    """The later deployment after which this one no longer affects the environment's state."""
     callback_digest = models.CharField(max_length=64, blank=True)
-    """SHA-256 of the token with which an outside executor reports back; empty once it is used."""
+    """The SHA-256 hash of the webhook callback token. Cleared when the deployment ends."""
 
     objects = DeploymentQuerySet.as_manager()
 
@@ -146,12 +144,11 @@ class Deployment(models.Model):
 
     @property
     def is_finished(self) -> bool:
-        """Whether it has come to an end."""
         return self.state not in UNFINISHED
 
     @property
     def worker(self) -> str:
-        """The name of the worker that does it now, for people."""
+        """The display name of the worker that holds the lease."""
         return self.lease_holder.partition("#")[0]
 
     @property
@@ -161,18 +158,17 @@ class Deployment(models.Model):
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
+        """The deployment's identity in an audit entry."""
         label = f"deployment of {self.change_request.label}"
         return {"type": "deployment", "id": self.pk, "label": label}
 
     @property
     def audit_project(self) -> str:
-        """The project's slug."""
         return self.change_request.project.slug
 
 
 class StepVerb(models.TextChoices):
-    """What a step does."""
+    """The type of a deployment step."""
 
     PLAN = "plan", "Plan"
     APPLY = "apply", "Apply"
@@ -180,14 +176,12 @@ class StepVerb(models.TextChoices):
     SHIFT = "shift", "Shift traffic"
     PROMOTE = "promote", "Promote"
     VERIFY = "verify", "Verify"
-    PUT_BACK = "put_back", "Put back"
-    CALL = "call", "Call the executor"
+    PUT_BACK = "put_back", "Roll back"
+    CALL = "call", "Send webhook"
     ATTEST = "attest", "Wait for the result"
 
 
 class StepState(models.TextChoices):
-    """Where a step stands."""
-
     PENDING = "pending", "Pending"
     RUNNING = "running", "Running"
     DONE = "done", "Done"
@@ -199,18 +193,18 @@ OPEN_STEPS = (StepState.PENDING, StepState.RUNNING)
 
 
 class DeploymentStep(models.Model):
-    """One step that the page shows live: what it does, to what, and how it went."""
+    """One step of a deployment, with its live progress and result."""
 
     deployment = models.ForeignKey(Deployment, models.PROTECT, related_name="steps")
     position = models.PositiveSmallIntegerField()
     verb = models.CharField(max_length=20, choices=StepVerb)
     workload = models.CharField(max_length=63, blank=True)
-    """The workload that the step is about; empty for steps of the whole deployment."""
+    """The step's workload. Empty for steps that apply to the whole deployment."""
     title = models.CharField(max_length=200)
     state = models.CharField(max_length=10, choices=StepState, default=StepState.PENDING)
     sentence = models.TextField(blank=True)
     record = models.JSONField(default=dict)
-    """What the step must remember to be resumed or undone, e.g. the images before it."""
+    """The data needed to resume or undo the step, such as the previous images."""
     started_at = models.DateTimeField(null=True, blank=True)
     finished_at = models.DateTimeField(null=True, blank=True)
 
@@ -234,5 +228,5 @@ class DeploymentStep(models.Model):
 
     @property
     def is_open(self) -> bool:
-        """Whether somebody must still do it."""
+        """Whether the step is pending or running."""
         return self.state in OPEN_STEPS

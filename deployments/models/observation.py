@@ -1,4 +1,4 @@
-"""What was seen running, and who watches."""
+"""Live state snapshots and the watcher's lease."""
 
 from typing import TYPE_CHECKING
 
@@ -14,27 +14,24 @@ if TYPE_CHECKING:
 
 
 class SnapshotQuerySet(models.QuerySet["Snapshot"]):
-    """Reads of snapshots."""
-
     def visible_to(self, user: "User") -> "SnapshotQuerySet":
-        """Return those of the projects this account may see."""
+        """Return the snapshots in projects that the user can view."""
         return self.filter(environment__project__in=Project.objects.visible_to(user))
 
-    def at(self, moment: "datetime") -> "SnapshotQuerySet":
-        """Return what was true at a moment first."""
-        return self.filter(seen_at__lte=moment).order_by("-seen_at", "-id")
+    def at(self, timestamp: "datetime") -> "SnapshotQuerySet":
+        """Return the snapshots up to a time, newest first."""
+        return self.filter(seen_at__lte=timestamp).order_by("-seen_at", "-id")
 
 
 class Snapshot(models.Model):
-    """Everything that ran in an environment from a moment on, until the next one. Never changed."""
+    """An immutable record of an environment's live state, valid until the next snapshot."""
 
     environment = models.ForeignKey(Environment, models.PROTECT, related_name="snapshots")
     seen_at = models.DateTimeField(default=timezone.now)
     images = models.JSONField()
-    """``[{workload_kind, workload, container, image, digest}]``, in order; the digest is empty where the
-    cluster did not say."""
+    """A sorted ``[{workload_kind, workload, container, image, digest}]``. An unreported digest is empty."""
     is_known = models.BooleanField(default=True)
-    """False: from then on the cluster did not answer, and ``images`` is what was seen last."""
+    """If false, the live state was unknown from this time, and ``images`` is the last observation."""
     why_not = models.TextField(blank=True)
 
     objects = SnapshotQuerySet.as_manager()
@@ -46,11 +43,11 @@ class Snapshot(models.Model):
         ]
 
     def __str__(self) -> str:
-        return f"what ran in {self.environment} at {self.seen_at:%Y-%m-%d %H:%M:%S}"
+        return f"live state of {self.environment} at {self.seen_at:%Y-%m-%d %H:%M:%S}"
 
 
 class Watcher(models.Model):
-    """The one process that watches. The others stand by until its lease has run out."""
+    """The lease of the active watcher process. Other watchers stand by until it expires."""
 
     id = models.PositiveSmallIntegerField(primary_key=True, default=1)
     holder = models.CharField(max_length=120, blank=True)

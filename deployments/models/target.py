@@ -1,4 +1,4 @@
-"""How an environment is reached."""
+"""Clusters, deployment targets and workload bindings."""
 
 from typing import Any
 
@@ -10,27 +10,30 @@ from catalog.models import Artifact, Environment
 
 DNS_LABEL = RegexValidator(
     r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\Z",
-    "Use 1 to 63 lower-case letters, digits and hyphens; the first and last a letter or digit.",
+    "Use 1 to 63 lowercase letters, digits and hyphens, starting and ending with a letter or digit.",
 )
 DNS_NAME = RegexValidator(
     r"^[a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?\Z",
-    "Use 1 to 63 lower-case letters, digits, dots and hyphens, as Kubernetes names its workloads.",
+    "Use a valid Kubernetes name: 1 to 63 lowercase letters, digits, dots and hyphens.",
 )
 FILE_NAME = RegexValidator(
     r"^[A-Za-z0-9]([A-Za-z0-9._-]{0,98}[A-Za-z0-9])?\Z",
-    "Use the plain name of a file: letters, digits, dots, hyphens and underscores.",
+    "Enter a file name without a path, using letters, digits, dots, hyphens and underscores.",
 )
 MOST_REPLICAS = 1000
 
 
 class Cluster(models.Model):
-    """A Kubernetes API server. The operator mounts its credentials as files; they are named here only."""
+    """A Kubernetes API server. Its credentials are a mounted file, and only the file name is stored."""
 
     name = models.CharField(max_length=63, unique=True, validators=[DNS_LABEL])
     server = models.URLField(max_length=300, blank=True)
-    """The API server's address; empty: as the kubeconfig or the pod's own service account says."""
+    """The API server URL. If empty, it comes from the kubeconfig or the pod's service account."""
     credentials = models.CharField(max_length=100, blank=True, validators=[FILE_NAME])
-    """File in KUBERNETES_CREDENTIALS_DIR: a kubeconfig or a bearer token; empty: in-cluster."""
+    """A kubeconfig or bearer token file in KUBERNETES_CREDENTIALS_DIR.
+
+    If empty, in-cluster credentials are used.
+    """
     created_at = models.DateTimeField(auto_now_add=True)
 
     class Meta:
@@ -41,12 +44,11 @@ class Cluster(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The stream of events about the cluster's entry."""
         return f"cluster/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
+        """The cluster's identity in an audit entry."""
         return {"type": "cluster", "id": self.pk, "label": self.name}
 
     @property
@@ -56,11 +58,11 @@ class Cluster(models.Model):
 
 
 class Target(models.Model):
-    """The one way in which an environment is reached."""
+    """An environment's deployment target: its executor and that executor's settings."""
 
     environment = models.OneToOneField(Environment, models.PROTECT, related_name="target")
     executor = models.CharField(max_length=40)
-    """A kind that ``deployments.executors`` knows."""
+    """The kind of an executor in ``deployments.executors``."""
     cluster = models.ForeignKey(
         Cluster, models.PROTECT, null=True, blank=True, related_name="targets"
     )
@@ -72,7 +74,7 @@ class Target(models.Model):
     """The executor's fields that have no column, by name."""
     timeout_seconds = models.PositiveIntegerField(default=600)
     revision = models.PositiveIntegerField(default=1)
-    """Counts changes of the target and its bindings; part of what approvers sign."""
+    """Incremented when the target or its bindings change. Part of the approval statement."""
 
     class Meta:
         constraints = [
@@ -92,44 +94,43 @@ class Target(models.Model):
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
+        """The target's identity in an audit entry."""
         label = f"target of {self.environment.audit_object['label']}"
         return {"type": "target", "id": self.pk, "label": label}
 
     @property
     def audit_project(self) -> str:
-        """The project's slug."""
         return self.environment.project.slug
 
 
 class WorkloadBinding(models.Model):
-    """Which workload runs an artifact: a container an image, an InferenceService a model."""
+    """Binds an image to a container, or a model to an InferenceService."""
 
     target = models.ForeignKey(Target, models.PROTECT, related_name="bindings")
     artifact = models.ForeignKey(Artifact, models.PROTECT, related_name="+")
     workload_kind = models.CharField(max_length=40, default="Deployment")
-    """A kind that ``deployments.executors.kubernetes.workloads`` knows."""
+    """A kind defined in ``deployments.executors.kubernetes.workloads``."""
     workload = models.CharField(max_length=63, validators=[DNS_NAME])
     container = models.CharField(max_length=63, blank=True, validators=[DNS_LABEL])
     """Empty for an InferenceService."""
     security_context = models.JSONField(default=dict, blank=True)
-    """The container's, as Kubernetes spells it; empty: the workload's own, whoever set it."""
+    """The container's security context in Kubernetes format. If empty, the workload's own is kept."""
     replicas = models.PositiveSmallIntegerField(
         null=True, blank=True, validators=[MaxValueValidator(MOST_REPLICAS)]
     )
-    """Of a Deployment, only used when it does not exist yet; of an InferenceService, ``minReplicas``."""
+    """For a Deployment, used only when Gatehouse creates it. For an InferenceService, ``minReplicas``."""
     adopt = models.BooleanField(default=False)
-    """Whether the image may be taken from another field manager (``kubectl``, Helm) that set it first."""
+    """Whether to take ownership of the image from another field manager, such as kubectl or Helm."""
     model_format = models.CharField(max_length=40, blank=True, validators=[DNS_LABEL])
-    """KServe's name, such as ``sklearn``; empty: as the model's flavours say."""
+    """The KServe model format, such as ``sklearn``. If empty, it is derived from the model's flavors."""
     runtime = models.CharField(max_length=63, blank=True, validators=[DNS_NAME])
-    """A serving runtime of the cluster; empty: KServe chooses."""
+    """A serving runtime in the cluster. If empty, KServe selects one."""
     serving_mode = models.CharField(max_length=10, default="Standard")
-    """KServe's: ``Standard`` or ``Knative``; cannot change once the service is there."""
+    """The KServe mode, ``Standard`` or ``Knative``. It cannot change after the service is created."""
     canary_percents = ArrayField(models.PositiveSmallIntegerField(), default=list, blank=True)
-    """The parts of the traffic that a new model gets, one after the other; none: all at once."""
+    """The traffic percentages that a new model receives, in order. If empty, all traffic moves at once."""
     canary_hold_seconds = models.PositiveIntegerField(default=60)
-    """How long each of these parts is held."""
+    """The duration of each canary step."""
 
     class Meta:
         ordering = ["id"]
@@ -145,15 +146,15 @@ class WorkloadBinding(models.Model):
 
     @property
     def place(self) -> str:
-        """Where the artifact runs, as people read it."""
+        """The workload and container as display text."""
         if self.container:
             return f"{self.workload}/{self.container}"
         return f"{self.workload_kind} {self.workload}"
 
     @property
     def canary_words(self) -> str:
-        """How a new model gets the requests, as people read it; empty: all of them at once."""
+        """The canary steps as display text. Empty if there are none."""
         if not self.canary_percents:
             return ""
         parts = ", ".join(str(percent) for percent in self.canary_percents)
-        return f"new models get {parts} % first, {self.canary_hold_seconds} seconds each"
+        return f"canary steps: {parts}% of traffic, {self.canary_hold_seconds} seconds each"

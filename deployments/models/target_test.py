@@ -1,4 +1,4 @@
-"""Whether a target can be reached, as it was asked last."""
+"""The latest connection test of a deployment target."""
 
 from datetime import timedelta
 from typing import Final
@@ -9,45 +9,43 @@ from django.utils import timezone
 from deployments.models.target import Target
 
 LOST_AFTER: Final = timedelta(seconds=30)
-"""By then a worker has answered, or its nudge was lost."""
+"""If a test is still pending after this long, its task is assumed lost and is queued again."""
 
 
 class TargetAnswer(models.TextChoices):
-    """What came of it."""
+    """The result of a connection test."""
 
-    WAITING = "", "Being asked"
-    READY = "ready", "Ready"
-    REFUSED = "refused", "Not ready"
-    NO_ANSWER = "no_answer", "No answer"
+    WAITING = "", "Testing"
+    READY = "ready", "Connected"
+    REFUSED = "refused", "Failed"
+    NO_ANSWER = "no_answer", "No response"
 
 
 class TargetTestQuerySet(models.QuerySet["TargetTest"]):
-    """Reads of tests."""
-
     def forgotten(self) -> "TargetTestQuerySet":
-        """Return those that no worker has answered in time."""
-        asked_by = timezone.now() - LOST_AFTER
-        return self.filter(result=TargetAnswer.WAITING, asked_at__lte=asked_by)
+        """Return the tests that are still pending after the timeout."""
+        cutoff = timezone.now() - LOST_AFTER
+        return self.filter(result=TargetAnswer.WAITING, asked_at__lte=cutoff)
 
 
 class TargetTest(models.Model):
-    """The question whether the portal can work there, and the answer."""
+    """A requested connection test and its result."""
 
     target = models.OneToOneField(
         Target, models.CASCADE, primary_key=True, related_name="last_test"
     )
     asked_at = models.DateTimeField()
     prepares = models.BooleanField(default=False, db_default=False)
-    """Whether an empty place that is missing, such as a namespace, is made on this occasion."""
+    """Whether the test creates missing resources, such as the namespace."""
     result = models.CharField(max_length=10, choices=TargetAnswer, blank=True)
     sentence = models.TextField(blank=True)
     workloads = models.JSONField(default=list)
-    """``[{"kind", "name", "container", "image"}]``: what could be bound."""
+    """``[{"kind", "name", "container", "image"}]``: the containers that could be bound."""
 
     checks = models.JSONField(default=list, db_default=models.Value([], models.JSONField()))
-    """``[{"name", "outcome", "sentence"}]``: what each check of the target says now."""
+    """``[{"name", "outcome", "sentence"}]``: the result of probing each post-deploy check once."""
 
     objects = TargetTestQuerySet.as_manager()
 
     def __str__(self) -> str:
-        return f"test of {self.target}"
+        return f"connection test of {self.target}"

@@ -1,1 +1,1 @@
-"""What really runs: every Kubernetes target is followed, and what changes there is written down."""
+"""Watch Kubernetes targets and record changes to their live state."""

@@ -1,4 +1,4 @@
-"""The threads that follow one target's namespace: one for its pods, one for each kind that it binds."""
+"""The threads that watch a target's namespace: one for pods and one for each bound workload kind."""
 
 import logging
 import threading
@@ -16,9 +16,9 @@ from deployments.observation.seen import Pod, Workload, pod_of, workload_of
 Object = dict[str, Any]
 
 WATCH_SECONDS: Final = 20.0
-"""How long one watch lasts. A hung API server is noticed when one does not end."""
+"""The duration of one watch request. A watch that does not end reveals a hung API server."""
 RESYNC_SECONDS: Final = 600.0
-"""Everything is listed anew so often, whatever the watches said."""
+"""The interval between full relists."""
 FIRST_PAUSE: Final = 0.5
 LONGEST_PAUSE: Final = 30.0
 
@@ -27,7 +27,7 @@ log = logging.getLogger("gatehouse.watcher")
 
 @dataclass(frozen=True)
 class Pace:
-    """How often things are asked, in seconds."""
+    """Watch, resync and retry intervals in seconds."""
 
     watch: float = WATCH_SECONDS
     resync: float = RESYNC_SECONDS
@@ -37,12 +37,13 @@ class Pace:
 
 @dataclass
 class Lookout:
-    """Keeps a mirror of one namespace until it is told to stop.
+    """Keeps a cache of one namespace up to date until it is stopped.
 
     Attributes:
-        connect: returns the cluster's client; called again after every failure, for fresh credentials.
-        kinds: the kinds of workload that the target binds.
-        woken: called when the mirror changed.
+        connect: returns the cluster client. Called again after every failure, to refresh
+            credentials.
+        kinds: the workload kinds that the target binds.
+        woken: called when the cache changes.
     """
 
     connect: Callable[[], WatchedCluster]
@@ -54,25 +55,25 @@ class Lookout:
     mirror: Mirror = field(init=False)
 
     def __post_init__(self) -> None:
-        """Begin with an empty mirror."""
+        """Start with an empty cache."""
         self.kinds = frozenset(self.kinds)
         self.mirror = Mirror(self.kinds, self.woken)
 
     def start(self) -> None:
-        """Begin to follow."""
+        """Start the watch threads."""
         for kind in (POD, *sorted(self.kinds)):
             name = f"watch-{self.namespace}-{kind}"
             threading.Thread(target=self._follow, args=[kind], name=name, daemon=True).start()
 
     def stop(self) -> None:
-        """Let the threads end; one that waits for an answer does so when its watch is over."""
+        """Signal the threads to stop. A blocked thread exits when its watch request ends."""
         self.stopping.set()
 
     def _follow(self, kind: str) -> None:
         failures = 0
         while not self.stopping.is_set():
             failures += 1
-            pause = backoff(
+            delay = backoff(
                 failures, initial=self.pace.first_pause, maximum=self.pace.longest_pause
             )
             try:
@@ -80,31 +81,32 @@ class Lookout:
                 failures = 0
                 continue
             except Forgotten:
-                # Listed anew. With a pause all the same: a server that forgets at once is in trouble.
+                # Relist, but still back off: a server whose watches expire immediately is
+                # unhealthy.
                 pass
             except WorkloadMissing:
-                # The cluster does not have this kind; somebody may install it.
+                # The kind's CRD is not installed, but may be later.
                 self.mirror.replace(kind, {})
-                pause = self.pace.longest_pause
+                delay = self.pace.longest_pause
             except ClusterError as error:
                 self.mirror.lose(kind, error.sentence)
-            except Exception as error:  # whatever answers there must not end the watch
-                log.exception("What %s answers cannot be read", self.namespace)
-                self.mirror.lose(kind, f"The cluster's answer cannot be read: {error!r:.200}")
-            self.stopping.wait(pause)
+            except Exception as error:  # an unexpected response must not end the watch
+                log.exception("Could not parse the response for namespace %s", self.namespace)
+                self.mirror.lose(kind, f"Could not parse the cluster's response: {error!r:.200}")
+            self.stopping.wait(delay)
 
     def _list_and_watch(self, kind: str) -> None:
         cluster = self.connect()
         read = partial(_read, kind)
-        listed, since = cluster.listed(kind, self.namespace, read)
-        self.mirror.replace(kind, dict(listed))
+        objects, since = cluster.listed(kind, self.namespace, read)
+        self.mirror.replace(kind, dict(objects))
         rounds = max(1, round(self.pace.resync / self.pace.watch))
         for _ in range(rounds):
-            for change in cluster.changes(kind, self.namespace, since, seconds=self.pace.watch):
-                since = change.revision or since
-                if change.live is not None:
-                    name, thing = read(change.live)
-                    self.mirror.put(kind, name, None if change.is_gone else thing)
+            for event in cluster.changes(kind, self.namespace, since, seconds=self.pace.watch):
+                since = event.revision or since
+                if event.live is not None:
+                    name, obj = read(event.live)
+                    self.mirror.put(kind, name, None if event.is_gone else obj)
                 if self.stopping.is_set():
                     return
 

@@ -1,4 +1,4 @@
-"""One namespace as it is now, put together from what its lists and watches tell."""
+"""An in-memory copy of a namespace, built from list and watch results."""
 
 import threading
 from collections import defaultdict
@@ -11,89 +11,89 @@ from deployments.observation.seen import Image, Pod, Workload
 
 @dataclass(frozen=True)
 class Observation:
-    """What a target's namespace runs at a moment. Two that are equal say that nothing relevant changed."""
+    """A namespace's live state at one time. Equal observations mean that nothing relevant changed."""
 
     images: tuple[Image, ...] = ()
-    """Of pods that stay; each once, however many pods run it."""
+    """The distinct images of pods that are not terminating."""
     workloads: tuple[Workload, ...] = ()
-    """Those of the kinds that the target binds."""
+    """The workloads of the kinds that the target binds."""
     troubles: Mapping[tuple[str, str], str] = field(default_factory=dict)
-    """Why pods of a workload do not run, by its kind and name."""
+    """Pod errors by workload kind and name."""
 
 
 @dataclass(frozen=True)
 class Sighting:
-    """What there is to say now: an observation, or why there is none."""
+    """An observation, or the reason why there is none."""
 
     observation: Observation | None
     why_not: str = ""
 
 
 class Mirror:
-    """Filled by the threads that watch, read by the one that writes."""
+    """A thread-safe cache, written by the watch threads and read by the watcher's main loop."""
 
-    def __init__(self, kinds: Iterable[str], woken: Callable[[], None]) -> None:
+    def __init__(self, kinds: Iterable[str], on_change: Callable[[], None]) -> None:
         self._lock = threading.Lock()
-        self._woken = woken
+        self._woken = on_change
         self._kept: dict[str, dict[str, Pod | Workload]] = {}
         self._lost: dict[str, str] = {}
         self._kinds = frozenset(kinds) | {POD}
         self.workload_events = 0
         """Counts watch events for workloads. Each one may be progress of a rollout."""
 
-    def replace(self, kind: str, things: Mapping[str, Pod | Workload]) -> None:
-        """Take over a whole list."""
+    def replace(self, kind: str, objects: Mapping[str, Pod | Workload]) -> None:
+        """Replace all objects of a kind."""
         with self._lock:
             self._lost.pop(kind, None)
-            self._kept[kind] = dict(things)
+            self._kept[kind] = dict(objects)
         self._woken()
 
-    def put(self, kind: str, name: str, thing: Pod | Workload | None) -> None:
-        """Take over one change; None: it is gone."""
+    def put(self, kind: str, name: str, obj: Pod | Workload | None) -> None:
+        """Update one object, or delete it if the value is None."""
         with self._lock:
-            kept = self._kept.setdefault(kind, {})
-            before = kept.pop(name, None) if thing is None else kept.get(name)
-            if thing is not None:
-                kept[name] = thing
+            objects = self._kept.setdefault(kind, {})
+            previous = objects.pop(name, None) if obj is None else objects.get(name)
+            if obj is not None:
+                objects[name] = obj
             if kind != POD:
                 self.workload_events += 1
-        if before != thing or kind != POD:
+        if previous != obj or kind != POD:
             self._woken()
 
-    def lose(self, kind: str, why: str) -> None:
-        """Nobody knows any more what there is of a kind."""
+    def lose(self, kind: str, reason: str) -> None:
+        """Mark the objects of a kind as unknown."""
         with self._lock:
-            self._lost[kind] = why
+            self._lost[kind] = reason
         self._woken()
 
     def now(self) -> Sighting | None:
-        """Return what there is to say; None before everything was listed once."""
+        """Return the current observation, or None until every kind has been listed once."""
         with self._lock:
             if self._lost:
                 return Sighting(None, next(iter(self._lost.values())))
             if self._kinds - self._kept.keys():
                 return None
-            pods = [each for each in self._kept[POD].values() if isinstance(each, Pod)]
-            others = [
-                each
+            pods = [obj for obj in self._kept[POD].values() if isinstance(obj, Pod)]
+            workloads = [
+                obj
                 for kind in sorted(self._kinds - {POD})
-                for each in self._kept[kind].values()
-                if isinstance(each, Workload)
+                for obj in self._kept[kind].values()
+                if isinstance(obj, Workload)
             ]
-        return Sighting(_observation(pods, others))
+        return Sighting(_observation(pods, workloads))
 
 
 def _observation(pods: Iterable[Pod], workloads: Iterable[Workload]) -> Observation:
     images: set[Image] = set()
-    troubles: dict[tuple[str, str], list[str]] = defaultdict(list)
+    pod_errors: dict[tuple[str, str], list[str]] = defaultdict(list)
     for pod in pods:
         if pod.is_going:
             continue
         images.update(pod.images)
         if pod.trouble:
-            troubles[pod.owner].append(pod.trouble)
+            pod_errors[pod.owner].append(pod.trouble)
     return Observation(
         images=tuple(sorted(images)),
-        workloads=tuple(sorted(workloads, key=lambda each: (each.kind, each.name))),
-        troubles={owner: min(sentences) for owner, sentences in sorted(troubles.items())},
+        workloads=tuple(sorted(workloads, key=lambda obj: (obj.kind, obj.name))),
+        troubles={owner: min(messages) for owner, messages in sorted(pod_errors.items())},
     )

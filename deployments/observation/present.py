@@ -1,4 +1,4 @@
-"""What was seen to run, for pages and for the API."""
+"""The observed live state, prepared for pages and the API."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -13,13 +13,13 @@ from deployments.observation.seen import Image
 from deployments.running import Now, Running
 from deployments.status.observation import NOT_WATCHED, watched_location
 
-NOT_YET: Final = "Nobody has looked there yet."
-NO_WATCHER: Final = "The watcher does not run, so nobody looks."
+NOT_YET: Final = "The environment has not been observed yet."
+NO_WATCHER: Final = "The watcher is not running."
 
 
 @dataclass(frozen=True)
 class Seen:
-    """What was seen last in an environment, and whether that is so now."""
+    """An environment's last observation, and whether it is still current."""
 
     at: datetime | None = None
     images: tuple[Image, ...] = ()
@@ -28,41 +28,43 @@ class Seen:
 
 
 def seen_in(environments: Iterable[int]) -> dict[int, Seen]:
-    """Return it by environment; two queries."""
-    listed = list(environments)
+    """Return the live state by environment ID. Runs two queries."""
+    environment_ids = list(environments)
     newest = Snapshot.objects.filter(environment=OuterRef("environment")).values("pk")[:1]
-    snapshots = Snapshot.objects.filter(environment__in=listed, pk=Subquery(newest))
+    snapshots = Snapshot.objects.filter(environment__in=environment_ids, pk=Subquery(newest))
     snapshots = snapshots.select_related("environment__target")
     is_watched = Watcher.objects.filter(lease_until__gt=timezone.now()).exists()
-    found = {each.environment_id: seen_of(each, is_watched=is_watched) for each in snapshots}
-    return {each: found.get(each, Seen()) for each in listed}
+    states = {
+        snapshot.environment_id: seen_of(snapshot, is_watched=is_watched) for snapshot in snapshots
+    }
+    return {pk: states.get(pk, Seen()) for pk in environment_ids}
 
 
 def seen_of(snapshot: Snapshot, *, is_watched: bool = True) -> Seen:
-    """Read a snapshot."""
-    why_not = snapshot.why_not if not snapshot.is_known else "" if is_watched else NO_WATCHER
+    """Convert a snapshot to a live state."""
+    reason = snapshot.why_not if not snapshot.is_known else "" if is_watched else NO_WATCHER
     environment = snapshot.environment
     if environment.retired_at or watched_location(getattr(environment, "target", None)) is None:
-        why_not = NOT_WATCHED
+        reason = NOT_WATCHED
     return Seen(
         at=snapshot.seen_at,
-        images=tuple(Image(**each) for each in snapshot.images),
-        is_known=not why_not,
-        why_not=why_not,
+        images=tuple(Image(**image) for image in snapshot.images),
+        is_known=not reason,
+        why_not=reason,
     )
 
 
 @dataclass(frozen=True)
 class Compared:
-    """One image that was seen, beside what was approved for the environment."""
+    """An observed image and the approved version that it matches."""
 
     image: Image
     running: Running | None
-    """What was approved and carried out with this digest; None: nobody approved it here."""
+    """The deployed version with this digest, or None if the digest is not approved here."""
 
     @property
     def look(self) -> str:
-        """Its state, as ``catalog.templatetags.looks`` names it."""
+        """The badge name in ``catalog.templatetags.looks``."""
         if not self.image.digest:
             return "unknown"
         if self.running is None:
@@ -72,14 +74,14 @@ class Compared:
         return "as_approved" if is_proven else "digest_unverified"
 
 
-def compared(seen: Seen, now: Now) -> list[Compared]:
-    """Hold what was seen against what was approved, by digest."""
-    return [Compared(image, _approved(image, now)) for image in seen.images]
+def compared(live_state: Seen, state: Now) -> list[Compared]:
+    """Match each observed image with an approved version by digest."""
+    return [Compared(image, _approved(image, state)) for image in live_state.images]
 
 
-def _approved(image: Image, now: Now) -> Running | None:
-    """A model's digest is an annotation that stays when its address is edited, so both must match."""
-    for run in now.applied:
+def _approved(image: Image, state: Now) -> Running | None:
+    """A model's digest is an annotation that survives an edit of its URI, so both must match."""
+    for run in state.applied:
         if run.digest == image.digest and (image.container or run.uri in {"", image.image}):
             return run
     return None

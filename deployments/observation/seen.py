@@ -1,4 +1,4 @@
-"""What is kept of a cluster's objects: small, comparable, and only what somebody asks about later."""
+"""Compact, comparable summaries of the Kubernetes objects that the watcher tracks."""
 
 import re
 from collections.abc import Iterable, Iterator
@@ -18,38 +18,41 @@ _HASHES: Final = {
     "pod-template-hash": "Deployment",
     "rollouts-pod-template-hash": "Rollout",
 }
-"""A ReplicaSet is called after its owner and the hash on its pods (``generateReplicaSetName`` in
-kubernetes/pkg/controller/deployment/sync.go; ``createNewReplicaSet`` of Argo Rollouts likewise)."""
+"""A ReplicaSet's name is its owner's name plus its pods' template hash.
+
+See ``generateReplicaSetName`` in kubernetes/pkg/controller/deployment/sync.go, and
+``createNewReplicaSet`` in Argo Rollouts.
+"""
 _OF_CRON_JOB: Final = re.compile(r"(.+)-\d{8,10}")
-"""A CronJob's Job is called after it and the minute (``getJobName`` in cronjob_controllerv2.go)."""
+"""A Job is named after its CronJob and scheduled minute (``getJobName`` in cronjob_controllerv2.go)."""
 
 
 @dataclass(frozen=True, slots=True, order=True)
 class Image:
-    """One thing that runs: a container of a workload and its image, or a service and its model."""
+    """A running container image, or a served model."""
 
     workload_kind: str
     workload: str
     container: str
     """Empty for a model."""
     image: str
-    """As the pod was told: a reference, or a model's address."""
+    """The image reference in the pod spec, or the model URI."""
     digest: str
-    """Empty while nobody can tell."""
+    """Empty if unknown."""
 
     @property
     def place(self) -> str:
-        """Where it runs, as people read it."""
+        """The location as display text."""
         return place_of(self.workload_kind, self.workload, self.container)
 
     def as_json(self) -> dict[str, str]:
-        """Return it as a snapshot keeps it."""
+        """Serialize the image for a snapshot."""
         return {name: getattr(self, name) for name in self.__slots__}
 
 
 @dataclass(frozen=True, slots=True)
 class Pod:
-    """One pod that has not ended."""
+    """A summary of a pod."""
 
     uid: str
     owner: tuple[str, str]
@@ -57,39 +60,39 @@ class Pod:
     images: tuple[Image, ...]
     is_going: bool = False
     trouble: str = ""
-    """Why it does not run, as a sentence."""
+    """The reason why the pod is not running."""
 
 
 @dataclass(frozen=True, slots=True, order=True)
 class SpecifiedImage:
-    """What a workload was last told to run in one place, and by whom."""
+    """An image in a workload's spec, and the field manager that set it."""
 
     workload_kind: str
     workload: str
     container: str
     image: str
     digest: str
-    """Of the reference, or our mark on a model; empty for a tag."""
+    """From the image reference or the model's annotation. Empty for a tag."""
     by: str = ""
-    """The field manager that set it last and is not the portal; empty if it is as the portal left it."""
+    """The field manager that last set the image. Empty if Gatehouse still owns it."""
     at: datetime | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Workload:
-    """One workload that a target binds."""
+    """A summary of a workload of a bound kind."""
 
     kind: str
     name: str
     specified: tuple[SpecifiedImage, ...]
     is_short: bool
-    """Whether fewer pods are ready than there should be."""
+    """Whether fewer pods are ready than desired."""
     is_stopped: bool
-    """Whether somebody wants it to have no pods."""
+    """Whether the workload is scaled to zero or stopped."""
 
 
 def place_of(kind: str, workload: str, container: str = "") -> str:
-    """Name a place as bindings do."""
+    """Format a location in the same way as a binding."""
     return f"{workload}/{container}" if container else f"{kind} {workload}"
 
 
@@ -97,17 +100,17 @@ def place_of(kind: str, workload: str, container: str = "") -> str:
 
 
 def pod_of(live: Object) -> Pod:
-    """Keep of a pod what it runs."""
+    """Summarize a pod object."""
     metadata = live["metadata"]
     phase = (live.get("status") or {}).get("phase")
     ended = phase in {"Succeeded", "Failed"}
-    troubles = rollouts.problems_of([live]) if not ended else ()
+    problems = rollouts.problems_of([live]) if not ended else ()
     return Pod(
         uid=metadata["uid"],
         owner=owner_of(live),
         images=() if ended else tuple(_images(live)),
         is_going="deletionTimestamp" in metadata,
-        trouble=rollouts.sentence_of(troubles[0]) if troubles else "",
+        trouble=rollouts.sentence_of(problems[0]) if problems else "",
     )
 
 
@@ -118,28 +121,32 @@ def _images(live: Object) -> Iterator[Image]:
         source, digest = annotations[inference.SOURCE], annotations.get(ANNOTATION_MODEL_DIGEST, "")
         yield Image(kind, name, "", source, digest)
         return
-    for each in cluster_objects.containers_of(live):
-        if each.image_id:  # else it never began
-            yield Image(kind, name, each.container, each.image, each.runs_as or "")
+    for container in cluster_objects.containers_of(live):
+        if container.image_id:  # otherwise it never started
+            yield Image(kind, name, container.container, container.image, container.runs_as or "")
 
 
 def owner_of(pod: Object) -> tuple[str, str]:
-    """Return the kind and name of the workload that a pod belongs to, without asking for what is between."""
+    """Return the kind and name of a pod's workload, without looking up intermediate owners."""
     metadata = pod["metadata"]
     labels = metadata.get("labels") or {}
     if service := labels.get(inference.OF_SERVICE):
         return WorkloadKind.INFERENCE_SERVICE.value, service
-    owners = [each for each in metadata.get("ownerReferences") or [] if each.get("controller")]
+    owners = [
+        reference
+        for reference in metadata.get("ownerReferences") or []
+        if reference.get("controller")
+    ]
     if not owners:
         return "Pod", metadata["name"]
     kind, name = str(owners[0]["kind"]), str(owners[0]["name"])
     if kind == "ReplicaSet":
-        for label, above in _HASHES.items():
-            ending = f"-{labels.get(label, '')}"
-            if len(ending) > 1 and name.endswith(ending):
-                return above, name.removesuffix(ending)
-    if kind == "Job" and (found := _OF_CRON_JOB.fullmatch(name)):
-        return "CronJob", found[1]
+        for label, owner_kind in _HASHES.items():
+            suffix = f"-{labels.get(label, '')}"
+            if len(suffix) > 1 and name.endswith(suffix):
+                return owner_kind, name.removesuffix(suffix)
+    if kind == "Job" and (match := _OF_CRON_JOB.fullmatch(name)):
+        return "CronJob", match[1]
     return kind, name
 
 
@@ -147,32 +154,32 @@ def owner_of(pod: Object) -> tuple[str, str]:
 
 
 def workload_of(kind: str, live: Object) -> Workload:
-    """Keep of a workload what it was told, and whether that is there."""
+    """Summarize a workload object's spec and readiness."""
     if kind == WorkloadKind.INFERENCE_SERVICE:
         return _service_of(kind, live)
     name, spec, status = live["metadata"]["name"], live.get("spec") or {}, live.get("status") or {}
-    wanted, ready = spec.get("replicas", 1), status.get("readyReplicas") or 0
+    desired, ready = spec.get("replicas", 1), status.get("readyReplicas") or 0
     if kind == WorkloadKind.DAEMON_SET:
-        wanted, ready = status.get("desiredNumberScheduled", 0), status.get("numberReady", 0)
+        desired, ready = status.get("desiredNumberScheduled", 0), status.get("numberReady", 0)
     runs_always = KINDS[WorkloadKind(kind)].runs_always
     return Workload(
         kind=kind,
         name=name,
-        specified=tuple(sorted(_specified(kind, name, live), key=lambda each: each.container)),
-        is_short=runs_always and ready < wanted,
-        is_stopped=runs_always and wanted == 0,
+        specified=tuple(sorted(_specified(kind, name, live), key=lambda image: image.container)),
+        is_short=runs_always and ready < desired,
+        is_stopped=runs_always and desired == 0,
     )
 
 
 def _specified(kind: str, name: str, live: Object) -> Iterator[SpecifiedImage]:
     pod = template_of(WorkloadKind(kind), live).get("spec") or {}
     for part in ("initContainers", "containers"):
-        for each in pod.get(part) or []:
-            image = each.get("image") or ""
-            owners = cluster_objects.image_owners(kind, live, part, each["name"])
+        for container in pod.get(part) or []:
+            image = container.get("image") or ""
+            owners = cluster_objects.image_owners(kind, live, part, container["name"])
             by, at = _last_of(owners)
             digest = image.rpartition("@")[2] if "@" in image else ""
-            yield SpecifiedImage(kind, name, each["name"], image, digest, by, at)
+            yield SpecifiedImage(kind, name, container["name"], image, digest, by, at)
 
 
 def _service_of(kind: str, live: Object) -> Workload:
@@ -187,8 +194,8 @@ def _service_of(kind: str, live: Object) -> Workload:
 
 
 def _last_of(owners: Iterable[cluster_objects.Owner]) -> tuple[str, datetime | None]:
-    """Return who wrote last, unless the portal owns the field still."""
-    listed = list(owners)
-    if not listed or any(name == FIELD_MANAGER for name, _ in listed):
+    """Return the manager that wrote last, unless Gatehouse still owns the field."""
+    managers = list(owners)
+    if not managers or any(name == FIELD_MANAGER for name, _ in managers):
         return "", None
-    return max(listed, key=lambda each: each[1].timestamp() if each[1] else 0.0)
+    return max(managers, key=lambda owner: owner[1].timestamp() if owner[1] else 0.0)

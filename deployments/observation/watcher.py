@@ -1,7 +1,7 @@
-"""The watcher's loop: follow every Kubernetes target, and write down what changes there.
+"""The watcher's main loop: watch every Kubernetes target and record changes.
 
-A process of its own: its threads only wait for clusters, and this loop alone writes. Nothing is written while
-nothing changes, but for the watcher's own sign of life.
+It runs as a separate process. Its threads only wait on clusters, and this loop does all database
+writes. While nothing changes, it writes only its own lease.
 """
 
 import logging
@@ -32,9 +32,9 @@ from deployments.observation.mirror import Sighting
 from deployments.secrets import filter_by_credentials
 
 INTERVAL: Final = 1.0
-"""Seconds between two looks for targets that came, changed or went. What clusters tell wakes at once."""
+"""Seconds between checks for added, changed or removed targets. Cluster events wake the loop immediately."""
 TOGETHER: Final = 0.1
-"""Seconds between two rounds: what changes meanwhile is written together, and the first change at once."""
+"""The minimum seconds between iterations. The first change is written at once, and later ones are batched."""
 LEASE: Final = timedelta(seconds=30)
 RENEW_AFTER: Final = timedelta(seconds=10)
 
@@ -48,16 +48,16 @@ _STAND: Final = {
     ),
     "is_busy": Exists(_THERE.unfinished()),
 }
-"""Each is one look into an index."""
+"""Each annotation is one index lookup."""
 
 
 @dataclass
 class Watched:
-    """One target that is followed."""
+    """The watcher's state for one target."""
 
     target: Target
     stand: tuple[Any, ...]
-    """What was carried out there last: with another approval the same is judged anew."""
+    """The environment's latest deployments. When they change, the same observation is evaluated again."""
     lookout: Lookout
     written: Sighting | None = None
     waiting: Waiting = field(default_factory=Waiting)
@@ -75,18 +75,20 @@ class Watched:
         ):
             self.handled_events = events
 
-    def is_due(self, seen: Sighting) -> bool:
-        """Return whether there is something to write, or perhaps to find."""
-        again_at = self.waiting.look_again_at
-        return seen != self.written or (again_at is not None and again_at <= timezone.now())
+    def is_due(self, result: Sighting) -> bool:
+        """Return whether the observation has changed or a grace period has ended."""
+        next_check_at = self.waiting.look_again_at
+        return result != self.written or (
+            next_check_at is not None and next_check_at <= timezone.now()
+        )
 
 
 @dataclass
 class WatchingProcess:
-    """Goes round until it is told to stop; outlives every loss of database and clusters.
+    """Runs until stopped, and survives database and cluster outages.
 
     Attributes:
-        stopping: set, with ``woken``, to let it end.
+        stopping: set together with ``woken`` to end the loop.
     """
 
     pace: Pace = field(default_factory=Pace)
@@ -96,7 +98,7 @@ class WatchingProcess:
     _watched: dict[int, Watched] = field(default_factory=dict)
 
     def run(self) -> None:
-        """Go round."""
+        """Run the main loop."""
         with coming_from(Origin("worker")):
             while not self.stopping.is_set():
                 self.woken.clear()
@@ -104,35 +106,35 @@ class WatchingProcess:
                     close_old_connections()
                     self.round()
                 except DatabaseError as error:
-                    log.warning("The database does not answer as it should: %s", str(error).strip())
-                except Exception:  # one target must not end the watch of all others
-                    log.exception("A round of the watcher failed")
+                    log.warning("Database error: %s", str(error).strip())
+                except Exception:  # one target must not stop the watcher for all others
+                    log.exception("Watcher iteration failed")
                 self.stopping.wait(TOGETHER)
                 self.woken.wait(INTERVAL)
         self.leave()
 
     def stop(self) -> None:
-        """Let it end after this round."""
+        """Stop after the current iteration."""
         self.stopping.set()
         self.woken.set()
 
     def round(self) -> None:
-        """Look for new targets, and write down what changed in the known ones."""
+        """Update the set of watched targets and record their changes."""
         if not take_lead(self._name):
             self.leave()
             return
         self._follow_targets()
-        for each in self._watched.values():
-            each.resume_deployment()
-            seen = each.lookout.mirror.now()
-            if seen is not None and each.is_due(seen):
-                note_what_runs(each.target, seen, each.waiting)
-                each.written = seen
+        for watched in self._watched.values():
+            watched.resume_deployment()
+            result = watched.lookout.mirror.now()
+            if result is not None and watched.is_due(result):
+                note_what_runs(watched.target, result, watched.waiting)
+                watched.written = result
 
     def leave(self) -> None:
-        """Follow nothing any more."""
-        for each in self._watched.values():
-            each.lookout.stop()
+        """Stop watching all targets."""
+        for watched in self._watched.values():
+            watched.lookout.stop()
         self._watched.clear()
 
     def _follow_targets(self) -> None:
@@ -143,29 +145,29 @@ class WatchingProcess:
             .annotate(**_STAND)
         )
         allowed = filter_by_credentials(targets)
-        present = {each.pk: each for each in allowed if executor_of(each).binds_workloads}
+        current = {target.pk: target for target in allowed if executor_of(target).binds_workloads}
         for pk, watched in list(self._watched.items()):
-            if pk not in present or present[pk].revision != watched.target.revision:
+            if pk not in current or current[pk].revision != watched.target.revision:
                 watched.lookout.stop()
                 del self._watched[pk]
-        for pk, target in present.items():
-            stand = tuple(getattr(target, name) for name in _STAND)
+        for pk, target in current.items():
+            deployment_state = tuple(getattr(target, name) for name in _STAND)
             if pk not in self._watched:
-                self._watched[pk] = Watched(target, stand, self._lookout(target))
-            elif self._watched[pk].stand != stand:
-                self._watched[pk].stand, self._watched[pk].written = stand, None
+                self._watched[pk] = Watched(target, deployment_state, self._lookout(target))
+            elif self._watched[pk].stand != deployment_state:
+                self._watched[pk].stand, self._watched[pk].written = deployment_state, None
 
     def _lookout(self, target: Target) -> Lookout:
         kinds = set(target.bindings.values_list("workload_kind", flat=True))
-        lookout = Lookout(
+        watch = Lookout(
             connect=_connects_to(target),
             namespace=target.namespace,
             kinds=kinds,
             woken=self.woken.set,
             pace=self.pace,
         )
-        lookout.start()
-        return lookout
+        watch.start()
+        return watch
 
 
 def _connects_to(target: Target) -> Callable[[], WatchedCluster]:
@@ -173,7 +175,7 @@ def _connects_to(target: Target) -> Callable[[], WatchedCluster]:
 
 
 def take_lead(name: str) -> bool:
-    """Take or renew the lease of the one watcher; return whether this one has it."""
+    """Acquire or renew the watcher's lease. Return whether this process holds it."""
     now = timezone.now()
     leader = Watcher.objects.filter(pk=1).first()
     if leader is not None and leader.lease_until > now:
@@ -186,8 +188,8 @@ def take_lead(name: str) -> bool:
         leader = Watcher.objects.select_for_update(no_key=True).get(pk=1)
         if leader.holder != name and leader.lease_until > now:
             return False
-        silent_since = leader.lease_until if leader.holder not in {"", name} else None
+        gap_start = leader.lease_until if leader.holder not in {"", name} else None
         Lease(leader, LEASE, holder_field="holder").acquire(name)
-    if silent_since is not None:
-        note_gap(silent_since)
+    if gap_start is not None:
+        note_gap(gap_start)
     return True

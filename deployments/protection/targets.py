@@ -1,4 +1,4 @@
-"""Require a second person for changes to where and how a protected environment is deployed."""
+"""Require a second user's approval for changes to a protected environment's deployment target."""
 
 from collections.abc import Mapping
 from typing import Any

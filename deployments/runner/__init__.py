@@ -1,1 +1,1 @@
-"""Scheduling of the work that deployments give to workers."""
+"""Worker entry points for deployments, and their scheduling."""

@@ -28,8 +28,8 @@ class Verification(TextChoices):
 _REASONS: Final = {
     Verification.PINNED: "The model is loaded from a fixed commit. Its files were not hashed.",
     Verification.UNVERIFIED_DIGEST: (
-        "The model's files were not compared with its digest, and its address can serve other files "
-        "later. Import it from a model registry with readable files, or pin the address."
+        "The model's files were not compared with its digest, and the files at its URI can "
+        "change. Import it from a model registry with readable files, or pin the URI."
     ),
     Verification.NOT_COMPARED: "The deployed content was not compared with the approved digest.",
     Verification.NOT_APPLIED: "The target had no binding for this artifact, so it was not deployed.",

@@ -1,4 +1,4 @@
-"""What runs where, for pages of apps below this one."""
+"""Template tags that show deployed state on the pages of lower-level apps."""
 
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -13,7 +13,7 @@ register = template.Library()
 
 
 class Stop(NamedTuple):
-    """An environment on the way of a release, with what was put there last."""
+    """An environment in a project's promotion path, with its latest release."""
 
     environment: Environment
     release: str
@@ -23,16 +23,20 @@ class Stop(NamedTuple):
 
 @register.simple_tag
 def ways_through(projects: Sequence[Project]) -> list[tuple[Project, list[Stop]]]:
-    """Return the projects with their environments, which the caller has fetched along."""
-    places = [place for project in projects for place in project.environments.all()]
-    newest = newest_in(place.pk for place in places)
-    barred = {each.environment.pk for each in barred_places(lambda: projects)}
+    """Return each project with its promotion path. The caller has prefetched the environments."""
+    environments = [
+        environment for project in projects for environment in project.environments.all()
+    ]
+    newest = newest_in(environment.pk for environment in environments)
+    quarantined_ids = {
+        quarantined.environment.pk for quarantined in barred_places(lambda: projects)
+    }
     return [
         (
             project,
             [
-                Stop(place, *newest[place.pk], place.pk in barred)
-                for place in project.environments.all()
+                Stop(environment, *newest[environment.pk], environment.pk in quarantined_ids)
+                for environment in project.environments.all()
             ],
         )
         for project in projects
@@ -41,5 +45,5 @@ def ways_through(projects: Sequence[Project]) -> list[tuple[Project, list[Stop]]
 
 @register.simple_tag
 def barred_for(reader: User) -> list[BarredPlace]:
-    """Return where something barred runs in the projects that the reader sees."""
+    """Return the environments that run quarantined content, in the projects the user can view."""
     return barred_places(lambda: Project.objects.visible_to(reader))

@@ -1,4 +1,4 @@
-"""Retire or rename an environment, archive a project, and bring them back: all from their settings."""
+"""Settings page actions to retire, reinstate and rename environments, and to archive projects."""
 
 from typing import Any
 
@@ -21,34 +21,30 @@ class RetireEnvironment(EnvironmentSettings):
     form_name = "closing_form"
     above = PageAction.above
 
-    def form(self, data: Any = None) -> ClosingForm:  # type: ignore[override]  # beside the settings' own
-        """Return the form with what was typed."""
+    def form(self, data: Any = None) -> ClosingForm:  # type: ignore[override]  # a second form on the settings page
         return ClosingForm(data)
 
     def context(self) -> dict[str, Any]:
-        """Show the settings with it."""
         return {**super().context(), "form": EnvironmentSettings.form(self)}
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Lead to the settings."""
+        """Redirect to the settings page."""
         return redirect("catalog:environment-settings", self.project.slug, self.environment.name)
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Retire it."""
         retire_environment(self.environment, **fields, by=self.caller)
-        return f"{self.environment.name} is retired. Its history stays."
+        return f"{self.environment.name} was retired. Its history is kept."
 
 
 class ReinstateEnvironment(RetireEnvironment):
     """``/projects/<slug>/environments/<name>/reinstate/``."""
 
-    def form(self, data: Any = None) -> None:  # type: ignore[override]  # nothing is asked
-        """Ask nothing."""
+    def form(self, data: Any = None) -> None:  # type: ignore[override]  # no input is needed
+        """Return no form, because the action needs no input."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Bring it back."""
         reinstate_environment(self.environment, by=self.caller)
-        return f"{self.environment.name} is in use again."
+        return f"{self.environment.name} was reinstated."
 
 
 class RenameEnvironment(RetireEnvironment):
@@ -56,14 +52,13 @@ class RenameEnvironment(RetireEnvironment):
 
     form_name = "rename_form"
 
-    def form(self, data: Any = None) -> RenameForm:  # type: ignore[override]  # another one again
-        """Return the form with what was typed."""
+    def form(self, data: Any = None) -> RenameForm:  # type: ignore[override]  # a different form class
         return RenameForm(data, auto_id="id_rename_%s")
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Rename it: it has another address then."""
+        """Rename the environment, which changes its URL."""
         self.environment.name = rename_environment(self.environment, **fields, by=self.caller).name
-        return f"It is called {self.environment.name} now."
+        return f"The environment was renamed to {self.environment.name}."
 
 
 class ArchiveProject(ProjectSettings):
@@ -72,31 +67,27 @@ class ArchiveProject(ProjectSettings):
     form_name = "closing_form"
     above = PageAction.above
 
-    def form(self, data: Any = None) -> ClosingForm:  # type: ignore[override]  # beside the settings' own
-        """Return the form with what was typed."""
+    def form(self, data: Any = None) -> ClosingForm:  # type: ignore[override]  # a second form on the settings page
         return ClosingForm(data)
 
     def context(self) -> dict[str, Any]:
-        """Show the settings with it."""
         return {**super().context(), "form": ProjectSettings.form(self)}
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Lead to the settings."""
+        """Redirect to the settings page."""
         return redirect("catalog:project-settings", self.project.slug)
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Archive it."""
         archive_project(self.project, **fields, by=self.caller)
-        return f"{self.project.name} is archived. Everything in it can still be read."
+        return f"{self.project.name} was archived and is now read-only."
 
 
 class UnarchiveProject(ArchiveProject):
     """``/projects/<slug>/unarchive/``."""
 
-    def form(self, data: Any = None) -> None:  # type: ignore[override]  # nothing is asked
-        """Ask nothing."""
+    def form(self, data: Any = None) -> None:  # type: ignore[override]  # no input is needed
+        """Return no form, because the action needs no input."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Bring it back."""
         unarchive_project(self.project, by=self.caller)
-        return f"{self.project.name} goes on where it stood."
+        return f"{self.project.name} was unarchived."

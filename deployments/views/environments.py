@@ -1,4 +1,4 @@
-"""One environment: what runs there, what ran before, how it is reached, and the way back."""
+"""The environment page: deployed state, history, target, rollback and locking."""
 
 from collections.abc import Iterator, Sequence
 from http import HTTPStatus
@@ -57,47 +57,47 @@ class EnvironmentPage(EnvironmentPart):
 
     @property
     def crumbs(self) -> list[tuple[str, str]]:
-        """The way here."""
         return super().crumbs[:-1]
 
     def context(self) -> dict[str, Any]:
-        """Show it."""
         environment = self.environment
-        now = runs_in(environment.pk)
+        state = runs_in(environment.pk)
         past = list(self._past())
-        barred = barred_in([(environment, now)])[environment.pk]
+        quarantines = barred_in([(environment, state)])[environment.pk]
         waiting, pinned = self._waiting()
         may_submit = self._may(Permission.SUBMIT_CHANGE)
         may_deploy = self._may(Permission.DEPLOY)
-        reached, policy = self._reached(), self._policy()
+        target_context, policy = self._reached(), self._policy()
         timeline = Timeline.load(environment.pk) if may_submit else Timeline(())
         targets = {target.release_id for target in timeline.rollback_targets()}
         loaded = {
             attempt.change_request.release_id: (
-                None if attempt.leads_to_a_bar else attempt.change_request.release  # type: ignore[attr-defined]  # annotated
+                None if attempt.is_quarantined else attempt.change_request.release  # type: ignore[attr-defined]  # annotated
             )
             for attempt in past
         }
         return {
             **super().context(),
             "missing": []
-            if now.release or environment.retired_at
-            else list(self._missing(reached, policy)),
-            "now": now,
-            "barred": barred,
-            **self._seen(now),
+            if state.release or environment.retired_at
+            else list(self._missing(target_context, policy)),
+            "now": state,
+            "barred": quarantines,
+            **self._seen(state),
             "pinned": pinned,
             "way_back": way_back(timeline, loaded=loaded),
             "back_form": ReasonForm(auto_id="id_back_%s"),
             "unpin_form": ReasonForm(auto_id="id_unpin_%s"),
             "may_deploy": may_deploy,
-            "again_url": self._again(now, waiting) if may_submit else "",
-            **reached,
+            "again_url": self._again(state, waiting) if may_submit else "",
+            **target_context,
             **self._held_by(may_lock=may_deploy),
             "policy": policy,
-            "past": [self._attempt(each, targets) for each in past],
+            "past": [self._attempt(deployment, targets) for deployment in past],
             "baselines": summaries_for(environment, environment.baselines),  # type: ignore[attr-defined]  # annotated
-            "waiting": [row_of(each, ask=held_up_by(each), with_risk=False) for each in waiting],
+            "waiting": [
+                row_of(request, ask=held_up_by(request), with_risk=False) for request in waiting
+            ],
             "may_submit": may_submit,
             "may_audit": self.permissions.may(Permission.VIEW_AUDIT),
             "may_manage": self.permissions.may(Permission.MANAGE_PROJECT),
@@ -105,49 +105,53 @@ class EnvironmentPage(EnvironmentPart):
         }
 
     def _may(self, permission: Permission) -> bool:
-        """Return whether whoever looks holds the verb here; in a retired environment nobody does."""
+        """Return whether the user has the permission here. Always false in a retired environment."""
         in_use = self.environment.retired_at is None
         return in_use and self.permissions.may(permission, self.environment.pk)
 
     def _waiting(self) -> tuple[list[ChangeRequest], ChangeRequest | None]:
-        """Return what is on its way here, and the rollback that the environment is pinned to; one query."""
+        """Return the requests in progress, and the rollback that pinned the environment. Runs one query."""
         requests = ChangeRequest.objects.filter(environment=self.environment)
         waiting = requests.filter(state__in=UNDER_WAY).order_by("-number")[:MOST_WAITING]
         rollback = Pin.objects.holding().filter(environment=self.environment)
-        wanted = waiting.values("pk").union(rollback.values("change_request"))
-        found = list(
-            requests.filter(pk__in=wanted).select_related(*SHOWN_WITH, "pin").order_by("-number")
+        numbers = waiting.values("pk").union(rollback.values("change_request"))
+        rows = list(
+            requests.filter(pk__in=numbers).select_related(*SHOWN_WITH, "pin").order_by("-number")
         )
-        pinned = next((each for each in found if each.state not in UNDER_WAY), None)
-        return [each for each in found if each != pinned], pinned
+        pinned = next((request for request in rows if request.state not in UNDER_WAY), None)
+        return [request for request in rows if request != pinned], pinned
 
-    def _seen(self, now: Now) -> dict[str, Any]:
-        """Return what was seen on the cluster; nothing for a target that nobody can watch."""
+    def _seen(self, state: Now) -> dict[str, Any]:
+        """Return the live state and findings. The live state is None for a target that cannot be watched."""
         if self.target is None or not executor_of(self.target).binds_workloads:
             has_any = self.environment.has_findings  # type: ignore[attr-defined]  # annotated
             rows = findings_in(self.environment) if has_any else ()
-            return {"seen": None, "findings": [FindingRow(each) for each in rows]}
-        seen = seen_in([self.environment.pk])[self.environment.pk]
-        images = compared(seen, now)
-        found = [FindingRow(each) for each in findings_in(self.environment)]
-        stand = (seen, images, [(each.finding.pk, each.finding.state) for each in found])
-        version = f"{crc32(repr(stand).encode()):08x}"
+            return {"seen": None, "findings": [FindingRow(row) for row in rows]}
+        live_state = seen_in([self.environment.pk])[self.environment.pk]
+        images = compared(live_state, state)
+        finding_rows = [FindingRow(finding) for finding in findings_in(self.environment)]
+        fingerprint = (
+            live_state,
+            images,
+            [(row.finding.pk, row.finding.state) for row in finding_rows],
+        )
+        version = f"{crc32(repr(fingerprint).encode()):08x}"
         return {
-            "seen": seen,
+            "seen": live_state,
             "seen_images": images,
             "seen_version": version,
-            "findings": found,
+            "findings": finding_rows,
         }
 
     def environments(self) -> "QuerySet[Environment]":
-        """Return what may be seen, with how it is reached."""
-        found = Finding.objects.unsettled().filter(environment=OuterRef("pk"))
+        """Return the visible environments with their targets and active policies."""
+        findings = Finding.objects.unsettled().filter(environment=OuterRef("pk"))
         return (
             super()
             .environments()
             .select_related("target__cluster", "target__last_test")
             .annotate(
-                has_findings=Exists(found),
+                has_findings=Exists(findings),
                 baselines=baseline_summaries(),
                 activation=FilteredRelation(
                     "policy_activations", condition=Q(policy_activations__ended_at=None)
@@ -158,7 +162,7 @@ class EnvironmentPage(EnvironmentPart):
 
     @property
     def target(self) -> Target | None:
-        """How the environment is reached, if anybody has said so."""
+        """The environment's deployment target, if it has one."""
         return getattr(self.environment, "target", None)
 
     def _reached(self) -> dict[str, Any]:
@@ -166,7 +170,9 @@ class EnvironmentPage(EnvironmentPart):
         if target is None:
             return {"target": None}
         executor = executor_of(target)
-        shown = [(each.label, each.of(target)) for each in executor.fields if each.is_shown]
+        visible_fields = [
+            (field.label, field.of(target)) for field in executor.fields if field.is_shown
+        ]
         bindings = target.bindings.select_related("artifact") if executor.binds_workloads else ()
         test: TargetTest | None = getattr(target, "last_test", None)
         return {
@@ -174,110 +180,109 @@ class EnvironmentPage(EnvironmentPart):
             "target_test": test,
             "bindable": self._bindable(test, target) if test else [],
             "executor": executor,
-            "reached": [(label, value) for label, value in shown if value],
+            "reached": [(label, value) for label, value in visible_fields if value],
             "bindings": list(bindings),
         }
 
     def _held_by(self, *, may_lock: bool) -> dict[str, Any]:
-        """Return what would keep a change from beginning here now, and who holds the environment."""
+        """Return the calendar blockers and the lock."""
         now = timezone.now()
         calendar = calendar_of(self.environment, at=now)
         return {
-            "holds": [hold.sentence for hold in of_calendar(calendar, now)],
+            "holds": [blocker.sentence for blocker in of_calendar(calendar, now)],
             "lock": calendar.lock,
             "may_unlock": may_lock and calendar.lock is not None,
             "lock_form": LockForm() if may_lock and calendar.lock is None else None,
         }
 
     def _missing(
-        self, reached: dict[str, Any], policy: PolicyActivation | None
+        self, target_context: dict[str, Any], policy: PolicyActivation | None
     ) -> Iterator[tuple[str, str]]:
-        """Yield what has to be done before a release can come here, each with its page for those who may."""
-        here = [self.project.slug, self.environment.name]
-        manages = self.permissions.may(Permission.MANAGE_PROJECT)
-        chooses = self.permissions.may(Permission.ACTIVATE_POLICY, self.environment.pk)
-        if reached["target"] is None:
-            page = reverse("deployments:set-target", args=here)
-            yield "Say how it is reached", page if manages else ""
-        elif reached["executor"].binds_workloads and not reached["bindings"]:
-            page = reverse("deployments:add-binding", args=here)
-            yield "Bind what runs there", page if manages else ""
+        """Yield the remaining setup steps, each with a URL if the user has permission."""
+        url_args = [self.project.slug, self.environment.name]
+        can_manage = self.permissions.may(Permission.MANAGE_PROJECT)
+        can_activate = self.permissions.may(Permission.ACTIVATE_POLICY, self.environment.pk)
+        if target_context["target"] is None:
+            page = reverse("deployments:set-target", args=url_args)
+            yield "Configure the deployment target", page if can_manage else ""
+        elif target_context["executor"].binds_workloads and not target_context["bindings"]:
+            page = reverse("deployments:add-binding", args=url_args)
+            yield "Bind artifacts to workloads", page if can_manage else ""
         if policy is None:
-            page = reverse("releases:choose-policy", args=here)
-            yield "Choose the policy", page if chooses else ""
+            page = reverse("releases:choose-policy", args=url_args)
+            yield "Activate a policy", page if can_activate else ""
         if not self.project.releases.exists():
-            page = reverse("releases:new-release", args=here[:1])
+            page = reverse("releases:new-release", args=url_args[:1])
             yield (
-                "Seal a first release",
+                "Create the first release",
                 page if self.permissions.may(Permission.SEAL_RELEASE) else "",
             )
 
     def _bindable(self, test: TargetTest, target: Target) -> list[dict[str, Any]]:
-        """Return the containers that nothing is bound to, each with the way to bind it."""
-        bound = {(each.workload, each.container) for each in target.bindings.all()}
+        """Return the unbound containers, each with the URL of a prefilled binding form."""
+        bound = {(binding.workload, binding.container) for binding in target.bindings.all()}
         artifacts = {
-            each.name: each.pk for each in self.project.artifacts.filter(kind=ArtifactKind.IMAGE)
+            artifact.name: artifact.pk
+            for artifact in self.project.artifacts.filter(kind=ArtifactKind.IMAGE)
         }
         page = reverse("deployments:add-binding", args=[self.project.slug, self.environment.name])
-        found = []
-        for each in test.workloads:
-            place = {"workload": each["name"], "container": each["container"]}
-            if (each["name"], each["container"]) in bound:
+        containers = []
+        for workload in test.workloads:
+            location = {"workload": workload["name"], "container": workload["container"]}
+            if (workload["name"], workload["container"]) in bound:
                 continue
-            artifact = artifacts.get(_name_of(each["image"])) or artifacts.get(each["name"])
-            wish = place | ({"artifact": artifact} if artifact else {})
-            found.append(each | {"url": f"{page}?{urlencode(wish)}"})
-        return found
+            artifact = artifacts.get(_name_of(workload["image"])) or artifacts.get(workload["name"])
+            query = location | ({"artifact": artifact} if artifact else {})
+            containers.append(workload | {"url": f"{page}?{urlencode(query)}"})
+        return containers
 
     def _policy(self) -> PolicyActivation | None:
         return getattr(self.environment, "activation", None)
 
     def _past(self) -> "QuerySet[Deployment]":
         attempts = self.environment.deployments.select_related("change_request__release")
-        bars = is_barred("change_request__release__")
-        return attempts.annotate(leads_to_a_bar=bars).order_by("-id")[:MOST_DEPLOYMENTS]
+        quarantined = is_barred("change_request__release__")
+        return attempts.annotate(is_quarantined=quarantined).order_by("-id")[:MOST_DEPLOYMENTS]
 
-    def _again(self, now: Now, waiting: Sequence[ChangeRequest]) -> str:
-        """Return where what arrived last is asked for once more, to make certain what runs; unless it was."""
-        is_asked = any(each.release_id == now.release_id for each in waiting)
-        if is_asked or not (now.doubts and now.release_id):
+    def _again(self, state: Now, waiting: Sequence[ChangeRequest]) -> str:
+        """Return the URL to redeploy the latest release, if the state is unknown and no request is open."""
+        is_requested = any(request.release_id == state.release_id for request in waiting)
+        if is_requested or not (state.doubts and state.release_id):
             return ""
         page = reverse("releases:new-change-request", args=[self.project.slug])
-        return f"{page}?release={now.release_id}&environment={self.environment.pk}"
+        return f"{page}?release={state.release_id}&environment={self.environment.pk}"
 
-    def _attempt(self, each: Deployment, rollback_targets: set[int]) -> dict[str, Any]:
-        request = each.change_request
-        was_there = each.state == DeploymentState.SUCCEEDED
-        is_barred_now = each.leads_to_a_bar  # type: ignore[attr-defined]  # annotated
-        back = was_there and request.release_id in rollback_targets and not is_barred_now
+    def _attempt(self, deployment: Deployment, rollback_targets: set[int]) -> dict[str, Any]:
+        request = deployment.change_request
+        succeeded = deployment.state == DeploymentState.SUCCEEDED
+        is_quarantined = deployment.is_quarantined  # type: ignore[attr-defined]  # annotated
+        can_roll_back = succeeded and request.release_id in rollback_targets and not is_quarantined
         page = reverse("releases:new-change-request", args=[self.project.slug])
-        wish = f"release={request.release_id}&environment={self.environment.pk}&kind=rollback"
+        query = f"release={request.release_id}&environment={self.environment.pk}&kind=rollback"
         return {
-            "deployment": each,
+            "deployment": deployment,
             "request": request,
             "url": address_of(request.number),
             "release": request.release.version,
-            "look": _LOOKS[DeploymentState(each.state)],
-            "back_url": f"{page}?{wish}" if back else "",
+            "look": _LOOKS[DeploymentState(deployment.state)],
+            "back_url": f"{page}?{query}" if can_roll_back else "",
         }
 
 
 class RollBack(PageAction, EnvironmentPage):
-    """``/projects/<slug>/environments/<name>/rollback/``: to what ran there before."""
+    """``/projects/<slug>/environments/<name>/rollback/``: roll back to the previous release."""
 
     form_name = "back_form"
 
     def form(self, data: Any = None) -> ReasonForm:
-        """Return the form with what was typed."""
         return ReasonForm(data, auto_id="id_back_%s")
 
     def act(self, fields: dict[str, Any]) -> HttpResponse:
-        """Open the change request and go there."""
-        opened = roll_back(self.environment, **fields, by=self.caller)
-        return redirect("portal:change-request", opened.number)
+        """Submit the change request and redirect to it."""
+        change_request = roll_back(self.environment, **fields, by=self.caller)
+        return redirect("portal:change-request", change_request.number)
 
     def back(self) -> str:
-        """Return the environment's page."""
         return self.environment_url
 
 
@@ -287,31 +292,28 @@ class Unpin(PageAction, EnvironmentPage):
     form_name = "unpin_form"
 
     def form(self, data: Any = None) -> ReasonForm:
-        """Return the form with what was typed."""
         return ReasonForm(data, auto_id="id_unpin_%s")
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Unpin it."""
         unpin(self.environment, **fields, by=self.caller)
-        return "The environment may change again."
+        return "The environment was unpinned."
 
     def back(self) -> str:
-        """Return the environment's page."""
         return self.environment_url
 
 
 def _name_of(image: str) -> str:
-    """Return the last part of an image's repository, by which a project mostly calls it."""
+    """Return the last path segment of an image's repository, which is usually the artifact name."""
     return image.partition("@")[0].rpartition("/")[2].partition(":")[0]
 
 
 class SeenLive(EnvironmentPage):
-    """``/projects/<slug>/environments/<name>/seen/``: what is seen there now, for an open page, for htmx."""
+    """``/projects/<slug>/environments/<name>/seen/``: the live state fragment that htmx polls."""
 
     template_name = "deployments/seen.html"
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Answer 204 when nothing changed."""
+        """Return 204 if nothing has changed."""
         context = self._seen(runs_in(self.environment.pk))
         if context["seen"] is None or request.GET.get("version") == context["seen_version"]:
             return HttpResponse(status=HTTPStatus.NO_CONTENT)
@@ -325,16 +327,13 @@ class LockEnvironment(PageAction, EnvironmentPage):
     form_name = "lock_form"
 
     def form(self, data: Any = None) -> LockForm:
-        """Return the form with what was typed."""
         return LockForm(data)
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Hold it."""
         lock_environment(self.environment, **fields, by=self.caller)
-        return f"{self.environment.name} is locked. Nothing begins here until it is unlocked."
+        return f"{self.environment.name} was locked. No deployments start until it is unlocked."
 
     def back(self) -> str:
-        """Return the environment's page."""
         return self.environment_url
 
 
@@ -342,10 +341,8 @@ class UnlockEnvironment(PageAction, EnvironmentPage):
     """``/projects/<slug>/environments/<name>/unlock/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Let go on what waits."""
         unlock_environment(self.environment, by=self.caller)
-        return f"{self.environment.name} is unlocked. What waited for it goes on."
+        return f"{self.environment.name} was unlocked. Waiting changes will continue."
 
     def back(self) -> str:
-        """Return the environment's page."""
         return self.environment_url

@@ -1,4 +1,4 @@
-"""What is found to be wrong: the list, and one with the ways out."""
+"""The findings list, and the finding page with its actions."""
 
 from typing import Any
 
@@ -27,12 +27,12 @@ class FindingsPage(Page):
     template_name = "deployments/findings.html"
 
     def context(self) -> dict[str, Any]:
-        """List them, newest first; those that are still so unless asked otherwise."""
+        """List the findings, newest first. Shows unresolved findings by default."""
         form = FindingsForm(self.request.GET, visible=Project.objects.visible_to(self.caller))
-        along = ("project", "environment", "model", "owner")
-        visible = Finding.objects.visible_to(self.caller).select_related(*along)
-        shown = slice_of(form.among(visible), self.request, descending=True)
-        return {"filter": form, "shown": shown, "rows": [FindingRow(each) for each in shown.rows]}
+        related = ("project", "environment", "model", "owner")
+        visible = Finding.objects.visible_to(self.caller).select_related(*related)
+        page = slice_of(form.among(visible), self.request, descending=True)
+        return {"filter": form, "shown": page, "rows": [FindingRow(row) for row in page.rows]}
 
 
 class FindingPage(Page):
@@ -42,31 +42,30 @@ class FindingPage(Page):
 
     @cached_property
     def finding(self) -> Finding:
-        """The finding of the address; 404 for one that may not be seen, or that is on a model's page."""
+        """The finding in the URL. Returns 404 if it is not visible or is a model finding."""
         visible = Finding.objects.visible_to(self.caller).filter(model=None)
-        along = visible.select_related("project", "environment__project", "owner", "settled_by")
-        return get_object_or_404(along, pk=self.kwargs["pk"])
+        related = visible.select_related("project", "environment__project", "owner", "settled_by")
+        return get_object_or_404(related, pk=self.kwargs["pk"])
 
     def back(self) -> str:
-        """Return the address of this page."""
         return reverse("deployments:finding", args=[self.kwargs["pk"]])
 
     def context(self) -> dict[str, Any]:
-        """Show it, with what the reader may do about it."""
+        """Return the finding and the actions available to the user."""
         finding = self.finding
         finding.refresh_from_db(fields=["state", "comment", "settled_at", "accepted_until"])
         project, environment = finding.project, finding.environment
-        assert project is not None and environment is not None  # noqa: S101, PT018 -- of what runs
+        assert project is not None and environment is not None  # noqa: S101, PT018 -- always set for environment findings
         permissions, kind = permissions_in(project, self.caller), known_kinds().get(finding.kind)
-        stands = finding.state != FindingState.SETTLED
-        may_ask = stands and permissions.may(Permission.SUBMIT_CHANGE, environment.pk)
-        place = reverse("deployments:environment", args=[project.slug, environment.name])
+        is_unresolved = finding.state != FindingState.SETTLED
+        may_submit = is_unresolved and permissions.may(Permission.SUBMIT_CHANGE, environment.pk)
+        environment_url = reverse("deployments:environment", args=[project.slug, environment.name])
         return {
             "row": FindingRow(finding),
             "closes": kind.closes if kind else "",
             "entries": history_of(finding, may_read_log=permissions.may(Permission.VIEW_AUDIT)),
-            "may_restore": may_ask and kind is not None and kind.can_restore,
-            "may_adopt": may_ask and kind is not None and kind.can_adopt,
+            "may_restore": may_submit and kind is not None and kind.can_restore,
+            "may_adopt": may_submit and kind is not None and kind.can_adopt,
             "may_register": permissions.may(Permission.REGISTER_ARTIFACT),
             "may_accept": finding.state == FindingState.OPEN
             and permissions.may(Permission.DEPLOY, environment.pk),
@@ -76,7 +75,7 @@ class FindingPage(Page):
             "crumbs": [
                 ("Projects", reverse("catalog:projects")),
                 (project.name, reverse("portal:project", args=[project.slug])),
-                (environment.name, place),
+                (environment.name, environment_url),
             ],
         }
 
@@ -87,11 +86,10 @@ class RestoreFinding(PageAction, FindingPage):
     form_name = "restore_form"
 
     def form(self, data: Any = None) -> forms.Form:
-        """Return the form with what was typed."""
         return ReasonForm(data, auto_id="id_restore_%s")
 
     def act(self, fields: dict[str, Any]) -> HttpResponse:
-        """Open the change request and go there."""
+        """Submit the change request and redirect to it."""
         request = restore(self.finding, **fields, by=self.caller)
         return redirect("portal:change-request", request.number)
 
@@ -102,11 +100,10 @@ class AdoptFinding(PageAction, FindingPage):
     form_name = "adopt_form"
 
     def form(self, data: Any = None) -> forms.Form:
-        """Return the form with what was typed."""
         return ReasonForm(data, auto_id="id_adopt_%s")
 
     def act(self, fields: dict[str, Any]) -> HttpResponse:
-        """Open the change request and go there."""
+        """Submit the change request and redirect to it."""
         request = adopt(self.finding, **fields, by=self.caller)
         return redirect("portal:change-request", request.number)
 
@@ -117,10 +114,11 @@ class AcceptFinding(PageAction, FindingPage):
     form_name = "accept_form"
 
     def form(self, data: Any = None) -> forms.Form:
-        """Return the form with what was typed."""
         return AcceptForm(data, auto_id="id_accept_%s")
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Accept it."""
         accept_finding(self.finding, **fields, by=self.caller)
-        return "It is accepted. It comes back when the time is over, or when something else runs there."
+        return (
+            "The risk was accepted. The finding reopens when the acceptance expires or the live "
+            "state changes."
+        )

@@ -1,4 +1,4 @@
-"""Lineage as pages: of a version, of a model version, and of what runs in an environment."""
+"""Lineage pages for versions, model versions, environments and datasets."""
 
 from typing import Any
 
@@ -28,7 +28,7 @@ class VersionLineage(Page):
     template_name = "deployments/lineage/version.html"
 
     def context(self) -> dict[str, Any]:
-        """Draw the lineage of the version of the address; 404 for one that may not be seen."""
+        """Return the version's lineage, or 404 if it is not visible."""
         visible = ArtifactVersion.objects.visible_to(self.caller)
         version = get_object_or_404(
             visible.select_related("artifact__project"), pk=self.kwargs["pk"]
@@ -75,50 +75,49 @@ class ModelVersionLineage(VersionLineage):
     """``/model-versions/<id>/lineage/``."""
 
     def context(self) -> dict[str, Any]:
-        """Draw the lineage of the model version of the address; 404 for one that may not be seen."""
+        """Return the model version's lineage, or 404 if it is not visible."""
         visible = ModelVersion.objects.visible_to(self.caller)
         related = visible.select_related(
             "model__registry__project", "model__artifact", "artifact_version"
         )
-        record = get_object_or_404(related, pk=self.kwargs["pk"])
+        model_version = get_object_or_404(related, pk=self.kwargs["pk"])
         return self._shown(
-            record.model.registry.project,
-            str(record),
-            reverse("models_registry:version", args=[record.pk]),
-            lineage_of_record(record, bounds=FOR_A_PAGE),
-            is_compared=record.artifact_version_id is not None,
+            model_version.model.registry.project,
+            str(model_version),
+            reverse("models_registry:version", args=[model_version.pk]),
+            lineage_of_record(model_version, bounds=FOR_A_PAGE),
+            is_compared=model_version.artifact_version_id is not None,
         )
 
 
 class EnvironmentLineage(EnvironmentPart):
-    """``/projects/<slug>/environments/<name>/lineage/``: which data is behind what runs there."""
+    """``/projects/<slug>/environments/<name>/lineage/``: the lineage of the deployed versions."""
 
     template_name = "deployments/lineage/environment.html"
 
     def context(self) -> dict[str, Any]:
-        """Draw it."""
         graph = lineage_of_environment(self.environment, bounds=FOR_A_PAGE)
         return {**super().context(), "picture": picture_of(graph)}
 
 
 class DataPage(Page):
-    """``/data/?q=``: what was made from a state of data, and where it runs."""
+    """``/data/?q=``: the versions built from a dataset, and where they are deployed."""
 
     template_name = "deployments/lineage/data.html"
 
     def context(self) -> dict[str, Any]:
-        """Answer for a digest; for a name, show the states of the data set of that name."""
+        """Show the usage for a digest, or the dataset's versions for a name."""
         form = DataForm(self.request.GET or None)
-        asked = form.cleaned_data["q"] if form.is_valid() else ""
-        named = []
-        if asked and ":" not in asked:  # a name may look like a digest, such as 20261101
-            named = states_named(asked, reader=self.caller, most=uses.FOR_THE_API)
-        is_answered = bool(asked) and not named
+        query = form.cleaned_data["q"] if form.is_valid() else ""
+        versions = []
+        if query and ":" not in query:  # a name may look like a digest, such as 20261101
+            versions = states_named(query, reader=self.caller, most=uses.FOR_THE_API)
+        is_digest_query = bool(query) and not versions
         return {
             "filter": form,
-            "asked": asked,
-            "named": named,
-            "uses": uses.uses_of(asked, reader=self.caller, most=uses.FOR_A_PAGE)
-            if is_answered
+            "asked": query,
+            "named": versions,
+            "uses": uses.uses_of(query, reader=self.caller, most=uses.FOR_A_PAGE)
+            if is_digest_query
             else None,
         }

@@ -1,4 +1,4 @@
-"""How what runs in an environment did over time."""
+"""The metric history page for an artifact in an environment."""
 
 from typing import Any
 
@@ -16,16 +16,16 @@ class MeasuredPage(EnvironmentPart):
     template_name = "deployments/measured.html"
 
     def context(self) -> dict[str, Any]:
-        """Draw the metrics of one artifact; 404 for what never ran there."""
+        """Chart the artifact's metrics, or return 404 if it was never deployed here."""
         artifact = self.kwargs["artifact"]
-        arrivals = arrivals_of(self.environment, artifact)
-        if not arrivals:
-            raise Http404("It never ran there.")
+        periods = arrivals_of(self.environment, artifact)
+        if not periods:
+            raise Http404("The artifact has never been deployed to this environment.")
         return {
             **super().context(),
             "artifact": artifact,
-            "arrivals": arrivals[::-1],
-            "charts": charts_of(courses_of(self.environment, arrivals), arrivals, timezone.now()),
+            "arrivals": periods[::-1],
+            "charts": charts_of(courses_of(self.environment, periods), periods, timezone.now()),
             "width": WIDTH,
             "height": HEIGHT,
         }

@@ -1,4 +1,4 @@
-"""How an environment is reached, and which artifact runs where in it."""
+"""Pages for an environment's deployment target and bindings."""
 
 from typing import Any
 
@@ -19,12 +19,11 @@ from deployments.views.environments import EnvironmentPage
 
 
 class TestedLive(EnvironmentPage):
-    """``/projects/<slug>/environments/<name>/target/test/``: what came of the test, for htmx."""
+    """``/projects/<slug>/environments/<name>/target/test/``: the connection test fragment that htmx polls."""
 
     template_name = "deployments/target_test.html"
 
     def context(self) -> dict[str, Any]:
-        """Return what that part needs."""
         return {
             "project": self.project,
             "environment": self.environment,
@@ -37,12 +36,10 @@ class AskTarget(PageAction, EnvironmentPage):
     """``/projects/<slug>/environments/<name>/target/test/now/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Let a worker test it."""
         ask_target(self.environment, by=self.caller)
-        return "The target is being tested."
+        return "The connection test has started."
 
     def back(self) -> str:
-        """Return the environment's page."""
         return self.environment_url
 
 
@@ -53,41 +50,42 @@ class SetTarget(FormPage, EnvironmentPart):
     form_class = TargetForm
 
     def form(self, data: Any = None) -> TargetForm:
-        """Begin with what is there."""
+        """Prefill the form with the current target."""
         target = Target.objects.filter(environment=self.environment).first()
         if target is None:
             return TargetForm(data)
-        there = {name: field.of(target) for name, field in target_fields().items()}
-        usual = target.timeout_seconds == executor_of(target).usual_seconds
+        current = {name: field.of(target) for name, field in target_fields().items()}
+        is_default = target.timeout_seconds == executor_of(target).usual_seconds
         common = {
             "executor": target.executor,
-            "timeout_seconds": None if usual else target.timeout_seconds,
+            "timeout_seconds": None if is_default else target.timeout_seconds,
         }
-        return TargetForm(data, initial=there | common)
+        return TargetForm(data, initial=current | common)
 
     def context(self) -> dict[str, Any]:
-        """Show the form."""
         self.require(Permission.MANAGE_PROJECT)
         return {
             **super().context(),
-            "title": f"How {self.environment.name} is reached",
-            "lead": "Part of what people sign: changing it voids the approvals of open change requests.",
-            "submit_label": "Save the target",
+            "title": f"Deployment target for {self.environment.name}",
+            "lead": (
+                "The target is part of the approval statement. Changing it invalidates the "
+                "approvals of open change requests."
+            ),
+            "submit_label": "Save target",
             "cancel_url": self.environment_url,
         }
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Set it."""
         before = Target.objects.filter(environment=self.environment).first()
         if before and before.executor != fields["executor"]:
             given = fields["timeout_seconds"]
-            # The other executor's limit, which stood there and nobody touched: people need days.
+            # Do not carry over the previous executor's unchanged timeout: manual deployments need
+            # days.
             fields["timeout_seconds"] = None if given == before.timeout_seconds else given
         set_target(self.environment, TargetSpec(**fields), by=self.caller)
-        return "The target is set. Whether the portal can work there is being tested."
+        return "The deployment target was saved."
 
     def back(self) -> str:
-        """Return the environment's page."""
         return self.environment_url
 
 
@@ -98,42 +96,41 @@ class AddBinding(FormPage, EnvironmentPart):
     form_class = BindingForm
 
     def form(self, data: Any = None) -> BindingForm:
-        """Offer the project's images and models."""
-        wish = {
-            name: said for name in BindingForm.base_fields if (said := self.request.GET.get(name))
+        """Offer the project's images and models, and prefill the form from the query string."""
+        initial = {
+            name: value for name in BindingForm.base_fields if (value := self.request.GET.get(name))
         }
-        return BindingForm(data, artifacts=self._artifacts(), initial=wish)
+        return BindingForm(data, artifacts=self._artifacts(), initial=initial)
 
     def _artifacts(self) -> "QuerySet[Artifact]":
         kinds = (ArtifactKind.IMAGE, ArtifactKind.MODEL)
         return self.project.artifacts.filter(kind__in=kinds).order_by("name")
 
     def context(self) -> dict[str, Any]:
-        """Show the form."""
         self.require(Permission.MANAGE_PROJECT)
         return {
             **super().context(),
             "title": f"Bind an artifact in {self.environment.name}",
-            "lead": "Which container runs an image, or which InferenceService serves a model. Every image of "
-            "a release needs one.",
-            "submit_label": "Bind it",
+            "lead": (
+                "Bind an image to a container, or a model to an InferenceService. Every image in "
+                "a release needs a binding."
+            ),
+            "submit_label": "Save binding",
             "cancel_url": self.environment_url,
         }
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Bind it."""
         artifact = self._artifacts().get(pk=fields.pop("artifact"))
-        usual = ("canary_hold_seconds", "serving_mode", "security_context")
+        fields_with_defaults = ("canary_hold_seconds", "serving_mode", "security_context")
         given = {
             name: value
             for name, value in fields.items()
-            if name not in usual or value not in (None, "")
+            if name not in fields_with_defaults or value not in (None, "")
         }
         binding = add_binding(self.environment, artifact, BindingSpec(**given), by=self.caller)
-        return f"{artifact.name} runs in {binding.place} from now on."
+        return f"{artifact.name} was bound to {binding.place}."
 
     def back(self) -> str:
-        """Return the environment's page."""
         return self.environment_url
 
 
@@ -141,10 +138,8 @@ class RemoveBinding(PageAction, EnvironmentPage):
     """``/projects/<slug>/environments/<name>/bindings/<id>/remove/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Unbind it."""
         remove_binding(self.environment, self.kwargs["pk"], by=self.caller)
-        return "The binding is gone. What the container runs, it runs on."
+        return "The binding was removed. The workload keeps running its current version."
 
     def back(self) -> str:
-        """Return the environment's page."""
         return self.environment_url

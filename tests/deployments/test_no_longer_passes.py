@@ -1,5 +1,6 @@
 """What runs is judged again when a report about it comes later, and when a waiver ends."""
 
+import re
 from datetime import timedelta
 
 import pytest
@@ -32,7 +33,7 @@ def test_a_later_report_that_fails_opens_a_finding_and_a_mended_one_closes_it(wo
     judge_version(version.pk)
     [finding] = found(world.staging)
     assert finding.kind == "no_longer_passes"
-    assert f"{request.label}) would not pass “All tests passed” any more" in finding.sentence
+    assert f"{request.label}) no longer passes “All tests passed”" in finding.sentence
     judge_version(version.pk)
     assert found(world.staging) == [finding]
     world.evidence(version, PASSED)
@@ -65,7 +66,7 @@ def test_the_end_of_a_waiver_is_said_while_what_it_excused_runs(world):
     end_waiver(waiver, reason="It is not only rounding.", by=world.rashid)
     judge_what_runs(world.staging.pk)
     [finding] = found(world.staging)
-    assert "since its waiver has ended" in finding.sentence
+    assert "waiver has expired" in finding.sentence
 
 
 def test_failure_that_the_waiver_does_not_cover_opens_a_finding(world):
@@ -78,7 +79,7 @@ def test_failure_that_the_waiver_does_not_cover_opens_a_finding(world):
     world.evidence(version, FAILED.replace(b"rounding", b"refunds"))
     judge_what_runs(world.staging.pk)
     [finding] = found(world.staging)
-    assert "waiver has ended" not in finding.sentence
+    assert "waiver has expired" not in finding.sentence
 
 
 def test_a_stricter_policy_makes_no_alarm_about_what_is_there(world):
@@ -106,3 +107,17 @@ def test_a_report_that_grew_old_ends_no_finding_and_another_failure_is_another_o
     world.evidence(version, two)
     judge_version(version.pk)
     assert [each.pk for each in found(world.staging)] > [finding.pk]
+
+
+@pytest.mark.parametrize(("extra_text", "is_kept"), [("", True), (" 4711", False)])
+def test_reworded_gate_message_keeps_finding_unless_numbers_differ(world, extra_text, is_kept):
+    version = world.version()
+    world.deployed(world.request(world.release(version)))
+    world.evidence(version, FAILED)
+    judge_version(version.pk)
+    [finding] = found(world.staging)
+    finding.facts["says"] = re.sub(r"[A-Za-z]+", "old", finding.facts["says"]) + extra_text
+    finding.save()
+    judge_version(version.pk)
+    [current] = found(world.staging)
+    assert (current == finding) is is_kept

@@ -195,10 +195,10 @@ def _in_words_of_the_port(work: Work | None = None) -> Iterator[None]:
         yield
     except ClusterUnavailable as error:
         raise NoAnswer(error.sentence) from error
-    except ClusterRefused as refusal:
-        if work is not None and may_pass(work, refusal):
-            raise NoAnswer(refusal.sentence) from refusal
-        raise DefiniteNo(refusal.sentence) from refusal
+    except ClusterRefused as rejected:
+        if work is not None and may_pass(work, rejected):
+            raise NoAnswer(rejected.sentence) from rejected
+        raise DefiniteNo(rejected.sentence) from rejected
 
 
 EXECUTOR: Final = KubernetesExecutor()

@@ -1,25 +1,26 @@
-"""Compare by digest what runs with what was approved, pod by pod."""
+"""The verify step: compare what each pod reports with the approved version."""
 
 from collections.abc import Sequence
 
 from deployments.audit_events import DeploymentEvent
 from deployments.clients.serving import ServingCluster
+from deployments.executors.kubernetes.models import ModelPlacement
 from deployments.executors.kubernetes.placement import Placement
 from deployments.executors.work import Work
 from deployments.models import StepVerb
 
 
 def verify(work: Work, cluster: ServingCluster, placements: Sequence[Placement]) -> None:
-    """Hold every running pod of every workload against the approved digests.
+    """Compare every running pod of every workload with the approved version.
 
     Raises:
-        DefiniteNo: a pod runs something else, or none runs.
-        NoAnswer: the nodes do not say what they run.
+        DefiniteNo: a pod runs a different version, or no pod is running.
+        NoAnswer: the nodes do not report their images.
     """
     by_name = {placement.name: placement for placement in placements}
     for step in work.open(StepVerb.VERIFY):
         if not step.workload:
-            continue  # a check of the whole target, which comes afterwards
+            continue  # a post-deploy check, which runs afterwards
         placement = by_name[step.workload]
         work.begin(step)
         pods = placement.compare(work, cluster, step)
@@ -35,10 +36,15 @@ def verify(work: Work, cluster: ServingCluster, placements: Sequence[Placement])
 
 def _sentence(pods: int, placement: Placement) -> str:
     if not pods:
-        return f"Its next run takes what was approved: {placement.words}."
-    return f"{pods} {'pod runs' if pods == 1 else 'pods run'} what was approved: {placement.words}."
+        return f"The next run will use the approved image: {placement.words}."
+    subject = "1 pod is" if pods == 1 else f"{pods} pods are"
+    if isinstance(
+        placement, ModelPlacement
+    ):  # a model server reports no digest of the files it loaded
+        return f"{subject} configured to load the approved model URI: {placement.words}."
+    return f"{subject} running the approved digest: {placement.words}."
 
 
 def summary(placements: Sequence[Placement]) -> str:
-    """Return what was verified, for people."""
-    return "; ".join(f"{placement.name} runs {placement.words}" for placement in placements)
+    """Summarize what was verified."""
+    return "; ".join(f"{placement.name} references {placement.words}" for placement in placements)

@@ -1,1 +1,1 @@
-"""A person carries it out where the portal has no access, and says so under their name."""
+"""The manual executor, for environments that Gatehouse cannot access."""

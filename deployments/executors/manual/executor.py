@@ -1,4 +1,4 @@
-"""By hand: a person is asked, and attests."""
+"""The executor for manual deployments."""
 
 from collections.abc import Mapping
 from datetime import timedelta
@@ -11,27 +11,27 @@ from releases.models import ChangeRequest
 
 
 class ManualExecutor(Executor):
-    """Waits for a person's word. What a person did, a person undoes."""
+    """Waits for a user to report the result. Rollbacks are also manual."""
 
     kind = "manual"
-    title = "By hand"
-    help = "somebody does it and attests"
-    adverb = "by hand"
+    title = "Manual"
+    help = "a user or pipeline deploys and reports the result"
+    adverb = "manually"
     position = 30
-    longest_seconds = 30 * 24 * 3600  # people may be slow
+    longest_seconds = 30 * 24 * 3600  # manual work can take weeks
     usual_seconds = 7 * 24 * 3600
     is_attested = True
 
     def in_words(self, target: Target) -> str:
-        return self.adverb
+        return "manual deployment"
 
     def signed_in_words(self, signed: Mapping[str, Any]) -> str:
-        return f"{self.adverb}, revision {signed['revision']}"
+        return f"manual deployment, revision {signed['revision']}"
 
     def allowed(self, target: Target) -> timedelta:
-        """Give people days also where the target has what every target once got unasked.
+        """Return the timeout, treating the generic default of older targets as the manual default.
 
-        The number is part of what was signed, so the rows keep it.
+        The stored value cannot be migrated, because it is part of the approval statement.
         """
         seconds = target.timeout_seconds
         return timedelta(
@@ -39,8 +39,8 @@ class ManualExecutor(Executor):
         )
 
     def steps(self, change_request: ChangeRequest, target: Target) -> list[PlannedStep]:
-        """One: somebody does it and attests."""
-        return [PlannedStep(StepVerb.ATTEST, "Somebody carries it out by hand and attests")]
+        """Return a single step that waits for the result."""
+        return [PlannedStep(StepVerb.ATTEST, "Deploy manually and report the result")]
 
     def advance(self, work: Work) -> Waits:
         return Waits()

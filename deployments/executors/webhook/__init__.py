@@ -1,1 +1,1 @@
-"""An outside executor is told by a signed POST, and calls back."""
+"""The webhook executor: sends a signed POST to an external system, which reports the result."""

@@ -1,7 +1,7 @@
-"""The signed call to an outside executor.
+"""Send the signed deployment webhook.
 
-The message follows Standard Webhooks (``audit/webhooks.py``). Its id stays the same when it is sent again,
-so that a receiver carries it out once.
+The message follows Standard Webhooks (``audit/webhooks.py``). Its ID stays the same across retries,
+so that the receiver can deduplicate it.
 """
 
 from http import HTTPStatus
@@ -30,11 +30,11 @@ _AGAIN = {
 
 
 def call(work: Work) -> None:
-    """Tell the executor.
+    """Send the webhook.
 
     Raises:
-        DefiniteNo: it refuses, or the call cannot be signed.
-        NoAnswer: it may take the same call later.
+        DefiniteNo: the receiver rejects it, or it cannot be signed.
+        NoAnswer: the receiver is temporarily unavailable.
     """
     deployment, target = work.deployment, work.target
     token = callback_token(deployment)
@@ -48,26 +48,30 @@ def call(work: Work) -> None:
         "webhook-timestamp": timestamp,
         "webhook-signature": signature(secret_of(target), message_id, timestamp, body),
     }
-    with work.leased() as row:  # before the call, since the report may come before the call returns
+    with (
+        work.leased() as row
+    ):  # store it first, because the report may arrive before the request returns
         row.callback_digest = digest_of_token(token)
         row.save(update_fields=["callback_digest"])
     try:
-        answer = post(target.webhook_url, body, headers)
-    except OutgoingUnavailable as silence:
-        raise NoAnswer(silence.sentence) from silence
-    except OutgoingRefused as refusal:
-        raise DefiniteNo(refusal.sentence) from refusal
-    _judge(answer)
+        response = post(target.webhook_url, body, headers)
+    except OutgoingUnavailable as unavailable:
+        raise NoAnswer(unavailable.sentence) from unavailable
+    except OutgoingRefused as rejected:
+        raise DefiniteNo(rejected.sentence) from rejected
+    _judge(response)
 
 
-def _judge(answer: Answer) -> None:
-    if HTTPStatus.OK <= answer.status < HTTPStatus.MULTIPLE_CHOICES:
+def _judge(response: Answer) -> None:
+    if HTTPStatus.OK <= response.status < HTTPStatus.MULTIPLE_CHOICES:
         return
-    said = "".join(c for c in answer.text[:_SHOWN] if c.isprintable()).strip()
-    sentence = f"The executor answered {answer.status}" + (f": {said}" if said else ".")
-    if answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR or answer.status in _AGAIN:
-        raise NoAnswer(sentence)
-    raise DefiniteNo(sentence)
+    excerpt = "".join(c for c in response.text[:_SHOWN] if c.isprintable()).strip()
+    message = f"The webhook receiver returned HTTP {response.status}" + (
+        f": {excerpt}" if excerpt else "."
+    )
+    if response.status >= HTTPStatus.INTERNAL_SERVER_ERROR or response.status in _AGAIN:
+        raise NoAnswer(message)
+    raise DefiniteNo(message)
 
 
 def _message(work: Work, token: str) -> dict[str, Any]:
@@ -100,7 +104,7 @@ def _message(work: Work, token: str) -> dict[str, Any]:
 
 
 def secret_of(target: Target) -> bytes:
-    """Return what the calls to this target are signed with.
+    """Return the target's signing key.
 
     Raises:
         DefiniteNo: the secret is missing, or not bound to the project.
@@ -108,4 +112,4 @@ def secret_of(target: Target) -> bytes:
     try:
         return signing_key(read_secret(signing_ref(target)), target.webhook_secret)
     except SecretUnreadable as error:
-        raise DefiniteNo(f"The call cannot be signed: {error}") from error
+        raise DefiniteNo(f"The webhook cannot be signed: {error}") from error

@@ -1,4 +1,4 @@
-"""Webhook: somebody outside is called, and reports."""
+"""The executor for webhook targets."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -30,52 +30,52 @@ from releases.models import ChangeRequest
 HTTPS: Final = 443
 ADDRESS: Final = AddressField(
     name="webhook_url",
-    label="Webhook address",
-    help="where the signed request goes.",
+    label="Webhook URL",
+    help="the URL that receives the signed request.",
     longest=500,
 )
 SECRET: Final = TargetField(
     name="webhook_secret",
     label="Webhook secret",
-    help="the name of the file with the signing secret, never the secret.",
+    help="the name of the file that contains the signing secret, not the secret itself.",
     longest=100,
-    for_clients="Name of the file that holds the secret.",
+    for_clients="The name of the file that contains the signing secret.",
     is_shown=False,
 )
 
 
 class WebhookExecutor(Executor):
-    """Has it carried out by somebody who is called; who did not take the call has changed nothing."""
+    """Delegates the deployment to an external system. A rejected webhook is assumed to change nothing."""
 
     kind = "webhook"
     title = "Webhook"
-    help = "a program of yours is called and reports"
+    help = "an external system deploys and reports the result"
     adverb = "by a webhook"
     position = 20
     fields = (ADDRESS, SECRET)
-    longest_seconds = 7 * 24 * 3600  # outside systems may be slow
+    longest_seconds = 7 * 24 * 3600  # external systems can be slow
     has_dry_run = True
 
     def check(self, target: Target) -> None:
-        """The address may be called, and no project signs with another's secret."""
+        """Require an allowed URL and a secret that belongs to the project."""
         try:
             check_url(target.webhook_url)
-        except OutgoingRefused as refusal:
-            raise TargetRefused.of(ADDRESS.name, refusal.sentence) from refusal
+        except OutgoingRefused as rejected:
+            raise TargetRefused.of(ADDRESS.name, rejected.sentence) from rejected
         slug = target.environment.project.slug
         if target.webhook_secret != slug and not target.webhook_secret.startswith(f"{slug}."):
             raise TargetRefused.of(
                 SECRET.name,
-                f"Name the file that holds the signing secret; its name is {slug!r} or begins with "
-                f"'{slug}.', so that no project signs with another's secret.",
+                f"The secret's file name must be {slug!r} or start with '{slug}.', so that a "
+                "project cannot sign with another project's secret.",
             )
 
     def in_words(self, target: Target) -> str:
-        """Name the host: the rest of an address may hold what only the two sides know."""
+        """Show only the host, because the rest of the URL may contain a secret."""
         return f"a webhook at {check_url(target.webhook_url)}"
 
     def signed(self, target: Target) -> Document:
-        """Who is called, and the name of the secret."""
+        """Return the URL and the name of the secret."""
         return {"url": target.webhook_url, "secret": target.webhook_secret}
 
     def signed_in_words(self, signed: Mapping[str, Any]) -> str:
@@ -85,30 +85,35 @@ class WebhookExecutor(Executor):
         return urlsplit(target.webhook_url).netloc
 
     def dry_run(self, change_request: ChangeRequest, target: Target) -> str:
-        """Look whether the call could be made. It is not made: executors know no call without effect."""
+        """Check the secret and resolve the host.
+
+        No webhook is sent, because receivers have no dry-run mode.
+        """
         secret_of(target)
         host = check_url(target.webhook_url)
         try:
             resolve(host, urlsplit(target.webhook_url).port or HTTPS)
-        except OutgoingUnavailable as silence:
-            raise NoAnswer(silence.sentence) from silence
-        except OutgoingRefused as refusal:
-            raise DefiniteNo(refusal.sentence) from refusal
-        return f"{host} can be called; what it will say is not known before."
+        except OutgoingUnavailable as unavailable:
+            raise NoAnswer(unavailable.sentence) from unavailable
+        except OutgoingRefused as rejected:
+            raise DefiniteNo(rejected.sentence) from rejected
+        return f"{host} resolves and the signing secret is readable. No webhook was sent."
 
     def steps(self, change_request: ChangeRequest, target: Target) -> list[PlannedStep]:
-        """Call, then wait for the report."""
+        """Send the webhook, then wait for the result."""
         return [
-            PlannedStep(StepVerb.CALL, "Call the executor"),
-            PlannedStep(StepVerb.ATTEST, "Wait for the executor's report"),
+            PlannedStep(StepVerb.CALL, "Send the webhook"),
+            PlannedStep(StepVerb.ATTEST, "Wait for the result"),
         ]
 
     def advance(self, work: Work) -> Waits:
-        """Call, unless the call was already taken."""
+        """Send the webhook, unless it was already accepted."""
         for step in work.open(StepVerb.CALL):
             _call_if_cleared(work, step)
             host = check_url(work.target.webhook_url)
-            work.done(step, f"{host} took the call.", event=DeploymentEvent.CALLED_OUT, host=host)
+            work.done(
+                step, f"{host} accepted the webhook.", event=DeploymentEvent.CALLED_OUT, host=host
+            )
         return Waits()
 
 

@@ -1,1 +1,1 @@
-"""Each file has a ``KIND``, which says everything about itself; see ``deployments.findings.kind``."""
+"""Each module defines a ``KIND``, an instance of ``FindingKind``."""

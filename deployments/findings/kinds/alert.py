@@ -1,4 +1,4 @@
-"""A monitor says that something is wrong there."""
+"""A finding for an alert from a monitoring system."""
 
 from typing import Final
 
@@ -6,11 +6,11 @@ from deployments.findings.kind import FindingKind
 
 
 class Alert(FindingKind):
-    """Opened and closed by the signal itself, and not by what the watcher sees."""
+    """Opened and resolved by the alert source, not by the watcher."""
 
     name = "alert"
-    title = "A monitor complains"
-    closes = "It ends when the monitor says that it is over."
+    title = "Alert firing"
+    closes = "Resolved when the monitoring system resolves the alert."
     position = 70
     is_watched = False
 

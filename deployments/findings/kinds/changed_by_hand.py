@@ -1,4 +1,4 @@
-"""Another field manager told a workload to run something else than what was approved."""
+"""A finding for a workload that another field manager changed to an unapproved version."""
 
 from collections.abc import Iterator
 from datetime import UTC
@@ -11,40 +11,40 @@ from deployments.running import Running
 
 
 class ChangedByHand(FindingKind):
-    """``kubectl set image``, an edit, a Helm upgrade: seen before the first pod has started."""
+    """Detects ``kubectl set image``, edits and Helm upgrades, even before a new pod starts."""
 
     name = "changed_by_hand"
-    title = "Changed by another manager"
-    closes = "It ends when the workload is told to run the approved digest again."
+    title = "Drift detected"
+    closes = "Resolved when the workload is set to the approved digest again."
     position = 20
     can_restore = True
     can_adopt = True
 
-    def look(self, situation: Situation) -> Iterator[Found]:
-        """Compare what each workload was told with what was approved for it."""
-        for each in situation.bound:
-            specified, approved = each.specified, each.approved
+    def look(self, context: Situation) -> Iterator[Found]:
+        """Compare each workload's spec with its approved version."""
+        for bound in context.bound:
+            specified, approved = bound.specified, bound.approved
             if specified is None or approved is None or not specified.by:
                 continue
             is_approved = specified.digest == approved.digest or _leads_to(
-                each, specified, approved
+                bound, specified, approved
             )
             if specified.container and is_approved:
                 continue
             when = f" at {specified.at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}" if specified.at else ""
             yield Found(
-                each.place,
-                f"{specified.by} set {each.place} to {specified.image}{when}. "
-                f"Approved there is {each.wanted}.",
+                bound.place,
+                f"{specified.by} set {bound.place} to {specified.image}{when}. The approved "
+                f"version is {bound.wanted}.",
                 {"by": specified.by, "image": specified.image, "approved": approved.digest},
                 artifact=approved.artifact,
             )
 
 
-def _leads_to(place: Bound, specified: SpecifiedImage, approved: Running) -> bool:
-    """Return whether it was told a tag, and all pods follow it and run the approved digest."""
-    ran = {(each.image, each.digest) for each in place.images}
-    return ran == {(specified.image, approved.digest)}
+def _leads_to(bound: Bound, specified: SpecifiedImage, approved: Running) -> bool:
+    """Return whether the spec has a tag under which all pods run the approved digest."""
+    running = {(image.image, image.digest) for image in bound.images}
+    return running == {(specified.image, approved.digest)}
 
 
 KIND: Final = ChangedByHand()

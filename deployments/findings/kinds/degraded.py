@@ -1,4 +1,4 @@
-"""The approved is there, but fewer pods are ready than should be."""
+"""A finding for a workload with fewer ready pods than desired."""
 
 from collections.abc import Iterator
 from datetime import timedelta
@@ -11,31 +11,30 @@ from models_registry.models import Severity
 
 
 class Degraded(FindingKind):
-    """For longer than a rollout or a lost node takes."""
+    """Opens only if the shortage outlasts a normal rollout or node failure."""
 
     name = "degraded"
     title = "Not all pods are ready"
-    closes = "It ends when as many pods are ready as there should be."
+    closes = "Resolved when all desired pods are ready."
     position = 60
     yields = False
     patience = timedelta(minutes=1)
 
-    def severity(self, situation: Situation) -> Severity:
-        """Somebody notices it in production."""
-        return Severity.HIGH if situation.is_production else Severity.MEDIUM
+    def severity(self, context: Situation) -> Severity:
+        return Severity.HIGH if context.is_production else Severity.MEDIUM
 
-    def look(self, situation: Situation) -> Iterator[Found]:
-        """Tell each bound workload once, with the reason of one of its pods."""
+    def look(self, context: Situation) -> Iterator[Found]:
+        """Report each bound workload once, with the error of one of its pods."""
         reported: set[str] = set()
-        for each in situation.bound:
-            workload = each.workload
+        for bound in context.bound:
+            workload = bound.workload
             if workload is None or not workload.is_short or workload.is_stopped:
                 continue
-            place = place_of(workload.kind, workload.name)
-            if place not in reported:
-                reported.add(place)
-                why = each.trouble or "The cluster does not say why."
-                yield Found(place, f"Fewer pods of {place} are ready than there should be. {why}")
+            location = place_of(workload.kind, workload.name)
+            if location not in reported:
+                reported.add(location)
+                reason = bound.trouble or "The cluster reports no reason."
+                yield Found(location, f"{location} has fewer ready pods than desired. {reason}")
 
 
 KIND: Final = Degraded()

@@ -1,4 +1,4 @@
-"""The tag is the approved one, and leads to another image now."""
+"""A finding for an approved tag that now points to a different image."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
@@ -10,43 +10,42 @@ from deployments.observation.seen import Image
 
 
 class MovedTag(FindingKind):
-    """Somebody pushed over a tag, and pods that started since run what it leads to."""
+    """The tag was overwritten, and pods started since then run the new image."""
 
     name = "moved_tag"
-    title = "Another image under the same tag"
-    closes = "It ends when the approved digest runs there again."
+    title = "Image tag moved"
+    closes = "Resolved when the approved digest is running again."
     position = 10
     can_restore = True
 
-    def look(self, situation: Situation) -> Iterator[Found]:
-        """Compare the digests of one reference, and with what was approved under that tag."""
-        for each in situation.bound:
-            if each.approved is None:
+    def look(self, context: Situation) -> Iterator[Found]:
+        """Compare the digests running under each tag with each other and with the approved digest."""
+        for bound in context.bound:
+            if bound.approved is None:
                 continue
-            approved, version = each.approved.digest, each.approved.version
-            for reference, digests in _by_reference(each.images).items():
-                strange = sorted(digests - {approved})
-                # Pods of two tags are a rollout, and no tag that has moved.
+            approved, version = bound.approved.digest, bound.approved.version
+            for reference, digests in _by_reference(bound.images).items():
+                unapproved = sorted(digests - {approved})
+                # Pods with two different tags indicate a rollout, not a moved tag.
                 is_moved = len(digests) > 1 or reference.rpartition(":")[2] == version
-                if strange and is_moved:
+                if unapproved and is_moved:
                     yield Found(
-                        each.place,
-                        f"{each.place} runs {reference}, but that tag leads to {strange[0]} now. "
-                        f"Approved there is {each.wanted}, {approved}.",
-                        {"image": reference, "digests": strange, "approved": approved},
-                        artifact=each.approved.artifact,
+                        bound.place,
+                        f"{bound.place} runs {reference}, but the tag now points to "
+                        f"{unapproved[0]}. The approved version is {bound.wanted}, {approved}.",
+                        {"image": reference, "digests": unapproved, "approved": approved},
+                        artifact=bound.approved.artifact,
                     )
                     break
 
 
 def _by_reference(images: Iterable[Image]) -> dict[str, set[str]]:
-    """Return what runs by tag: each reference with the digests that it led to."""
-    found: dict[str, set[str]] = defaultdict(set)
+    """Return the running digests for each image that is referenced by tag."""
+    digests: dict[str, set[str]] = defaultdict(set)
     for image in images:
         if "@" not in image.image and image.digest:
-            found[image.image].add(image.digest)
-    return found
+            digests[image.image].add(image.digest)
+    return digests
 
 
 KIND: Final = MovedTag()
-"""The one of its file."""

@@ -1,4 +1,4 @@
-"""What runs would not be let through any more: its evidence turned bad since, or a waiver ended."""
+"""A finding for a deployed version that now fails a gate, due to new evidence or an expired waiver."""
 
 from typing import Final
 
@@ -6,11 +6,11 @@ from deployments.findings.kind import FindingKind
 
 
 class NoLongerPasses(FindingKind):
-    """Opened and closed by ``judge_what_runs``: no cluster knows of it."""
+    """Opened and resolved by ``recheck_gates``, not by the watcher."""
 
     name = "no_longer_passes"
-    title = "A gate closed behind it"
-    closes = "It ends when the gate lets it through again, or something else runs there."
+    title = "Gate no longer passes"
+    closes = "Resolved when the gate passes again or another version is deployed."
     position = 65
     is_watched = False
 

@@ -1,4 +1,4 @@
-"""Pods run something that nobody approved for this environment."""
+"""A finding for pods that run a digest that is not approved for the environment."""
 
 from collections.abc import Iterator
 from datetime import timedelta
@@ -9,34 +9,34 @@ from deployments.findings.situation import Situation
 
 
 class NotApproved(FindingKind):
-    """By digest, whatever the workload was told."""
+    """Compares the running digests, regardless of the workload's spec."""
 
     name = "not_approved"
-    title = "Runs without approval"
-    closes = "It ends when the approved digest runs there, or a change request puts this one there."
+    title = "Running without approval"
+    closes = "Resolved when the approved digest is running, or a change request deploys this one."
     position = 30
     patience = timedelta(seconds=10)
     can_restore = True
     can_adopt = True
 
-    def look(self, situation: Situation) -> Iterator[Found]:
-        """Compare every bound place; what the cluster does not tell is no finding."""
-        for each in situation.bound:
-            approved = each.approved.digest if each.approved else ""
-            strange = [image for image in each.images if image.digest not in {"", approved}]
-            if strange:
-                digests = sorted({image.digest for image in strange})
-                beside = (
-                    f"Approved there is {each.wanted}."
-                    if each.approved
-                    else "Nothing was ever put there by a change request."
+    def look(self, context: Situation) -> Iterator[Found]:
+        """Check every binding. Images without a reported digest are ignored."""
+        for bound in context.bound:
+            approved = bound.approved.digest if bound.approved else ""
+            unapproved = [image for image in bound.images if image.digest not in {"", approved}]
+            if unapproved:
+                digests = sorted({image.digest for image in unapproved})
+                detail = (
+                    f"The approved version is {bound.wanted}."
+                    if bound.approved
+                    else "No change request has deployed to it yet."
                 )
                 yield Found(
-                    each.place,
-                    f"{each.place} runs {strange[0].image} ({', '.join(digests)}), which nobody approved "
-                    f"here. {beside}",
+                    bound.place,
+                    f"{bound.place} runs {unapproved[0].image} ({', '.join(digests)}), which is "
+                    f"not approved for this environment. {detail}",
                     {"digests": digests, "approved": approved},
-                    artifact=each.binding.artifact.name,
+                    artifact=bound.binding.artifact.name,
                 )
 
 

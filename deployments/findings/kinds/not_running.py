@@ -1,4 +1,4 @@
-"""Something was approved and carried out, and is not there any more."""
+"""A finding for a deployed version that is no longer running."""
 
 from collections.abc import Iterator
 from datetime import timedelta
@@ -9,38 +9,38 @@ from deployments.findings.situation import Bound, Situation
 
 
 class NotRunning(FindingKind):
-    """Its workload is gone, was stopped, or has no pod that runs it."""
+    """The workload was deleted or scaled to zero, or none of its pods runs the version."""
 
     name = "not_running"
-    title = "Approved, but not running"
-    closes = "It ends when a pod runs the approved digest."
+    title = "Approved but not running"
+    closes = "Resolved when a pod runs the approved digest."
     position = 40
     patience = timedelta(seconds=30)
     can_restore = True
 
-    def look(self, situation: Situation) -> Iterator[Found]:
-        """Look for a pod that runs the approved digest in each bound place."""
-        for each in situation.bound:
-            if each.approved is None:
+    def look(self, context: Situation) -> Iterator[Found]:
+        """Check that each binding has a pod that runs the approved digest."""
+        for bound in context.bound:
+            if bound.approved is None:
                 continue
-            unclear = any(not image.digest for image in each.images)
-            if unclear or any(image.digest == each.approved.digest for image in each.images):
+            is_unknown = any(not image.digest for image in bound.images)
+            if is_unknown or any(image.digest == bound.approved.digest for image in bound.images):
                 continue
             yield Found(
-                each.place,
-                f"{each.wanted} should run in {each.place}, but {_why(each)}.",
-                {"approved": each.approved.digest, "is_there": each.workload is not None},
-                artifact=each.approved.artifact,
+                bound.place,
+                f"{bound.wanted} should be running in {bound.place}, but {_why(bound)}.",
+                {"approved": bound.approved.digest, "is_there": bound.workload is not None},
+                artifact=bound.approved.artifact,
             )
 
 
-def _why(place: Bound) -> str:
-    workload = place.workload
+def _why(bound: Bound) -> str:
+    workload = bound.workload
     if workload is None:
-        return f"the {place.binding.workload_kind} {place.binding.workload} is not in the cluster"
+        return f"the {bound.binding.workload_kind} {bound.binding.workload} does not exist in the cluster"
     if workload.is_stopped:
-        return "somebody has scaled it to no pods"
-    return "no pod of it runs"
+        return "the workload is scaled to zero"
+    return "no pod is running it"
 
 
 KIND: Final = NotRunning()

@@ -1,4 +1,4 @@
-"""A change failed its verification, and there is no way back for the portal to ask for."""
+"""A finding for a change that failed verification when no rollback could be requested."""
 
 from typing import Final
 
@@ -6,11 +6,11 @@ from deployments.findings.kind import FindingKind
 
 
 class NotTakenBack(FindingKind):
-    """Opened by ``no_way_back``, and closed by whatever arrives there next."""
+    """Opened by ``report_rollback_unavailable``, and resolved by the next successful deployment."""
 
     name = "not_taken_back"
-    title = "Failed, and nothing to go back to"
-    closes = "It ends when something arrives there and holds."
+    title = "Rollback unavailable"
+    closes = "Resolved when the next deployment succeeds."
     position = 15
     is_watched = False
 

@@ -1,4 +1,4 @@
-"""Something runs in the namespace that no binding names."""
+"""A finding for a workload or container in the namespace that has no binding."""
 
 from collections import defaultdict
 from collections.abc import Iterator
@@ -12,35 +12,35 @@ from models_registry.models import Severity
 
 
 class Unbound(FindingKind):
-    """A workload of its own, or one more container beside those that are bound."""
+    """Covers both whole workloads and extra containers in bound workloads."""
 
     name = "unbound"
-    title = "Nobody bound it"
+    title = "Unbound workload"
     closes = (
-        "It ends when an artifact is bound there, when its image is named as a sidecar in the target, "
-        "or when it is gone."
+        "Resolved when an artifact is bound to it, its image is listed as an allowed sidecar, or "
+        "it is removed."
     )
     position = 50
     patience = timedelta(seconds=10)
 
-    def severity(self, situation: Situation) -> Severity:
-        """It may well be meant."""
+    def severity(self, context: Situation) -> Severity:
+        """Return medium, because the workload may be intentional."""
         return Severity.MEDIUM
 
-    def look(self, situation: Situation) -> Iterator[Found]:
-        """Tell each workload once, and each container that joined a bound one."""
-        bound = {(each.workload_kind, each.workload) for each in situation.bindings}
-        places: dict[str, list[Image]] = defaultdict(list)
-        for image in situation.unbound():
-            is_beside = (image.workload_kind, image.workload) in bound
-            whole = place_of(image.workload_kind, image.workload)
-            places[image.place if is_beside else whole].append(image)
-        for place, images in places.items():
+    def look(self, context: Situation) -> Iterator[Found]:
+        """Report each unbound workload once, and each extra container in a bound one."""
+        bound = {(binding.workload_kind, binding.workload) for binding in context.bindings}
+        by_location: dict[str, list[Image]] = defaultdict(list)
+        for image in context.unbound():
+            in_bound_workload = (image.workload_kind, image.workload) in bound
+            workload_location = place_of(image.workload_kind, image.workload)
+            by_location[image.place if in_bound_workload else workload_location].append(image)
+        for location, images in by_location.items():
             references = sorted({image.image for image in images})
             yield Found(
-                place,
-                f"{place} runs {', '.join(references)[:500]}, and no artifact is bound there: nobody is "
-                "asked about what it runs.",
+                location,
+                f"{location} runs {', '.join(references)[:500]}, but no artifact is bound to it, "
+                "so its images are not subject to approval.",
                 {"images": references},
             )
 

@@ -1,4 +1,4 @@
-"""``manage.py confirm_what_runs``: after a restore, let changes be carried out again."""
+"""``manage.py confirm_what_runs``: resume deployments after a database restore."""
 
 from argparse import ArgumentParser
 from typing import Any
@@ -13,30 +13,36 @@ from deployments.after_restore import consequences
 
 
 class Command(BaseCommand):
-    """The same as on the page ``/after-restore/``."""
+    """The command-line equivalent of the ``/after-restore/`` page."""
 
-    help = "After a restore: confirm that you looked at what runs, so that changes are carried out again."
+    help = (
+        "After a database restore, confirm that you have checked the live state, so that "
+        "deployments resume."
+    )
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        """Say what may be asked for."""
-        parser.add_argument("--yes", action="store_true", help="confirm; without it, only look")
-        parser.add_argument("--by", metavar="USERNAME", help="who confirms; the portal unless told")
+        parser.add_argument(
+            "--yes", action="store_true", help="confirm; without this flag, only show the impact"
+        )
+        parser.add_argument(
+            "--by", metavar="USERNAME", help="the confirming user (default: the system account)"
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Show what the log tells of and the tables do not know; confirm if told to.
+        """Show the deployments that are missing from the database, or confirm with ``--yes``.
 
         Raises:
-            CommandError: there is nothing to confirm, or the account may not.
+            CommandError: there is nothing to confirm, or the user is not allowed to.
         """
         if not options["yes"]:
             self._show()
             return
         by = the_portal()
         if options["by"]:
-            found = User.objects.filter(username=options["by"]).first()
-            if found is None:
-                raise CommandError(f"There is no account {options['by']}.")
-            by = found
+            user = User.objects.filter(username=options["by"]).first()
+            if user is None:
+                raise CommandError(f"User {options['by']} does not exist.")
+            by = user
         try:
             with coming_from(Origin("command")):
                 self.stdout.write(confirm_what_runs(by=by))
@@ -44,14 +50,17 @@ class Command(BaseCommand):
             raise CommandError(error.sentence) from error
 
     def _show(self) -> None:
-        found = consequences()
-        if found.lost is None:
-            self.stdout.write("A new log was opened: look at the clusters for what runs.")
-        for each in found.lost or ():
-            where = "/".join(each.place)
+        impact = consequences()
+        if impact.lost is None:
             self.stdout.write(
-                f"{each.at:%Y-%m-%d %H:%M} UTC  {where} runs {each.release} ({each.label})"
+                "A new audit log was started. Check the live state in the clusters directly."
             )
-        for change_request in found.overtaken:
-            self.stdout.write(f"{change_request.label} was overtaken since: it is withdrawn.")
-        self.stdout.write("If you know what runs:  manage.py confirm_what_runs --yes")
+        for deployment in impact.lost or ():
+            location = "/".join(deployment.place)
+            self.stdout.write(
+                f"{deployment.at:%Y-%m-%d %H:%M} UTC  {location} runs {deployment.release} "
+                f"({deployment.label})"
+            )
+        for change_request in impact.overtaken:
+            self.stdout.write(f"{change_request.label} has been superseded and will be withdrawn.")
+        self.stdout.write("After checking the live state, run:  manage.py confirm_what_runs --yes")

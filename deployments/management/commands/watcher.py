@@ -1,4 +1,4 @@
-"""``manage.py watcher`` follows what runs on the clusters."""
+"""``manage.py watcher``: monitor the live state of Kubernetes targets."""
 
 import logging
 import signal
@@ -13,10 +13,9 @@ from deployments.observation.watcher import WatchingProcess
 class Command(BaseCommand):
     """Runs until SIGTERM or SIGINT."""
 
-    help = "Follow every Kubernetes target and write down what runs there."
+    help = "Watch every Kubernetes target and record its live state."
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Go round."""
         logging.basicConfig(stream=sys.stdout, format="%(levelname)s %(message)s")
         watcher = WatchingProcess()
         for number in (signal.SIGTERM, signal.SIGINT):

@@ -1,4 +1,4 @@
-"""The kinds of workload that artifacts are bound to: each file with a ``WORKLOAD`` is one."""
+"""The workload kinds that artifacts can be bound to. Each module with a ``WORKLOAD`` defines one."""
 
 import sys
 from typing import Final
@@ -10,10 +10,11 @@ from deployments.executors.kubernetes.workloads.port import BoundWorkload
 
 def _found() -> dict[str, BoundWorkload]:
     modules = load_modules(sys.modules[__name__])
-    found = [each.WORKLOAD for each in modules if hasattr(each, "WORKLOAD")]
+    workloads = [module.WORKLOAD for module in modules if hasattr(module, "WORKLOAD")]
     order = list(WorkloadKind)
     return {
-        each.kind.value: each for each in sorted(found, key=lambda each: order.index(each.kind))
+        workload.kind.value: workload
+        for workload in sorted(workloads, key=lambda workload: order.index(workload.kind))
     }
 
 

@@ -1,4 +1,4 @@
-"""Workloads whose containers run images: what they have in common, whichever kind makes their pods."""
+"""Shared behavior of the workload kinds that run container images."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -29,27 +29,29 @@ SECURITY_CONTEXT: Final = frozenset(
         "windowsOptions",
     }
 )
-"""The members of ``SecurityContext`` in ``k8s.io/api/core/v1``."""
+"""The fields of ``SecurityContext`` in ``k8s.io/api/core/v1``."""
 LARGEST: Final = 2000
-"""Bytes of a security context as JSON."""
+"""The maximum size of a security context as JSON."""
 
 
 class ContainerWorkload(BoundWorkload):
-    """Each container has a binding of its own."""
+    """A workload with one binding per container."""
 
     artifact_kind = ArtifactKind.IMAGE
     rule = "a container runs an image"
     columns = ("container", "security_context")
 
     def check(self, binding: WorkloadBinding, target: Target) -> None:
-        """A container is named, and its security context is one."""
+        """Require a container name and a valid security context."""
         if not binding.container:
-            raise TargetRefused.of("container", "Name the container whose image is set.")
+            raise TargetRefused.of(
+                "container", "Enter the name of the container that runs the image."
+            )
         check_fields(binding, "container")
         _check_security_context(binding.security_context)
 
     def signed(self, binding: WorkloadBinding) -> Document:
-        """The container."""
+        """Return the container name, and the security context if it is set."""
         security = binding.security_context
         return {"container": binding.container} | (
             {"security_context": security} if security else {}
@@ -60,42 +62,49 @@ class ContainerWorkload(BoundWorkload):
         target: Target,
         bindings: Sequence[WorkloadBinding],
         versions: Versions,
-        known: KnownModels,
+        model_versions: KnownModels,
     ) -> ImagePlacement:
-        """All containers of one workload together."""
+        """Combine the bindings of all of the workload's containers."""
         return ImagePlacement(
             workload=Workload(target.namespace, bindings[0].workload, self.kind),
             images={
-                each.container: image_reference(versions[each.artifact_id]) for each in bindings
+                binding.container: image_reference(versions[binding.artifact_id])
+                for binding in bindings
             },
-            digests={each.container: versions[each.artifact_id].digest for each in bindings},
+            digests={
+                binding.container: versions[binding.artifact_id].digest for binding in bindings
+            },
             security={
-                each.container: each.security_context for each in bindings if each.security_context
+                binding.container: binding.security_context
+                for binding in bindings
+                if binding.security_context
             },
-            replicas=next((each.replicas for each in bindings if each.replicas is not None), 1),
-            adopt=all(each.adopt for each in bindings),
-            artifacts=sorted(each.artifact.name for each in bindings),
+            replicas=next(
+                (binding.replicas for binding in bindings if binding.replicas is not None), 1
+            ),
+            adopt=all(binding.adopt for binding in bindings),
+            artifacts=sorted(binding.artifact.name for binding in bindings),
         )
 
 
 def image_reference(version: ArtifactVersion) -> str:
-    """Return ``repository@sha256:…``: where the image is, and which one by digest.
+    """Return the version's image reference as ``repository@sha256:…``.
 
     Raises:
-        DefiniteNo: the version says no address, or one with another digest.
+        DefiniteNo: the version has no URI, or its URI has a different digest.
     """
-    address, _, digest = version.uri.rpartition("://")[2].partition("@")
-    path, slash, last = address.rpartition("/")
-    repository = f"{path}{slash}{last.partition(':')[0]}"  # a tag is a label, never an identity
+    reference, _, digest = version.uri.rpartition("://")[2].partition("@")
+    path, slash, last = reference.rpartition("/")
+    repository = f"{path}{slash}{last.partition(':')[0]}"  # drop the tag, which is mutable
     if not repository:
         raise DefiniteNo(
-            f"{version} was registered without the address of its image (uri), so the cluster cannot "
-            "be told where to find it. Register a version with its address."
+            f"{version} was registered without an image URI, so the cluster cannot pull it. "
+            "Register a version with a URI."
         )
     if digest and digest != version.digest:
         raise DefiniteNo(
-            f"{version} is {version.digest}, but its address names {digest}. Register it again as a "
-            "version of its own with one digest."
+            f"{version} has digest {version.digest}, but its URI has {digest}. Register a new "
+            "version in which they match."
         )
     return f"{repository}@{version.digest}"
 
@@ -107,12 +116,12 @@ def _check_security_context(context: Any) -> None:
     if unknown:
         raise TargetRefused.of(
             "security_context",
-            f"A container's security context has no {', '.join(unknown)[:200]}; it has "
+            f"Unknown security context fields: {', '.join(unknown)[:200]}. Valid fields: "
             f"{', '.join(sorted(SECURITY_CONTEXT))}.",
         )
     try:
-        written = canonical_bytes(context)
+        encoded = canonical_bytes(context)
     except NotCanonical as error:
         raise TargetRefused.of("security_context", error.sentence) from error
-    if len(written) > LARGEST:
+    if len(encoded) > LARGEST:
         raise TargetRefused.of("security_context", f"Use at most {LARGEST} bytes of JSON.")

@@ -1,4 +1,4 @@
-"""A CronJob: its next run takes the new image, so nothing is rolled out."""
+"""CronJob workloads. The next run uses the new image, so there is no rollout."""
 
 from typing import Final
 
@@ -7,8 +7,6 @@ from deployments.executors.kubernetes.workloads.containers import ContainerWorkl
 
 
 class CronJobWorkload(ContainerWorkload):
-    """Its containers run images."""
-
     kind = WorkloadKind.CRON_JOB
 
 

@@ -1,4 +1,4 @@
-"""A DaemonSet: one pod on each node."""
+"""DaemonSet workloads."""
 
 from typing import Final
 
@@ -7,8 +7,6 @@ from deployments.executors.kubernetes.workloads.containers import ContainerWorkl
 
 
 class DaemonSetWorkload(ContainerWorkload):
-    """Its containers run images."""
-
     kind = WorkloadKind.DAEMON_SET
 
 

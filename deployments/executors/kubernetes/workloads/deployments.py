@@ -1,4 +1,4 @@
-"""A Deployment. It is made when it is not there yet."""
+"""Deployment workloads. Gatehouse creates a Deployment that does not exist yet."""
 
 from typing import Final
 
@@ -7,8 +7,6 @@ from deployments.executors.kubernetes.workloads.containers import ContainerWorkl
 
 
 class DeploymentWorkload(ContainerWorkload):
-    """Its containers run images."""
-
     kind = WorkloadKind.DEPLOYMENT
 
 

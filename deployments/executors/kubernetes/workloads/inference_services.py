@@ -1,4 +1,4 @@
-"""An InferenceService, by which KServe serves a model."""
+"""KServe InferenceService workloads, which serve models."""
 
 import re
 from collections.abc import Sequence
@@ -18,7 +18,7 @@ from deployments.models import Target, WorkloadBinding
 from models_registry.models import ModelVersion
 
 SERVICE_NAME = re.compile(r"[a-z]([a-z0-9-]{0,38}[a-z0-9])?")
-"""KServe makes longer names out of it, which must fit into the 63 characters of a host name."""
+"""KServe derives longer names from it, which must fit in a 63-character DNS label."""
 MOST_PARTS = 10
 FORMATS_OF_FLAVOURS = {
     "python_function": "mlflow",
@@ -29,11 +29,11 @@ FORMATS_OF_FLAVOURS = {
     "onnx": "onnx",
     "transformers": "huggingface",
 }
-"""KServe's format by MLflow's flavour, the best first: its MLflow runtime loads what MLflow saved."""
+"""KServe formats by MLflow flavor, in order of preference. The MLflow runtime loads any MLflow model."""
 
 
 class InferenceServiceWorkload(BoundWorkload):
-    """It serves one model."""
+    """A workload that serves one model."""
 
     kind = WorkloadKind.INFERENCE_SERVICE
     artifact_kind = ArtifactKind.MODEL
@@ -47,21 +47,20 @@ class InferenceServiceWorkload(BoundWorkload):
     )
 
     def check(self, binding: WorkloadBinding, target: Target) -> None:
-        """KServe would take its name, its mode and its canary."""
+        """Validate the service name, serving mode and canary settings."""
         if binding.serving_mode not in list(ServingMode):
             raise TargetRefused.of("serving_mode", f"Use one of {', '.join(ServingMode)}.")
-        named = [name for name in ("model_format", "runtime") if getattr(binding, name)]
-        check_fields(binding, "canary_hold_seconds", *named)
+        optional_fields = [name for name in ("model_format", "runtime") if getattr(binding, name)]
+        check_fields(binding, "canary_hold_seconds", *optional_fields)
         if not SERVICE_NAME.fullmatch(binding.workload):
             raise TargetRefused.of(
                 "workload",
-                "Use 1 to 40 lower-case letters, digits and hyphens, beginning with a letter, as KServe "
-                "names its services.",
+                "Use 1 to 40 lowercase letters, digits and hyphens, starting with a letter.",
             )
         _check_canary(binding, target)
 
     def signed(self, binding: WorkloadBinding) -> Document:
-        """How it is served, and how a new model takes over."""
+        """Return the serving and canary settings."""
         return {
             "model_format": binding.model_format,
             "runtime": binding.runtime,
@@ -75,12 +74,12 @@ class InferenceServiceWorkload(BoundWorkload):
         target: Target,
         bindings: Sequence[WorkloadBinding],
         versions: Versions,
-        known: KnownModels,
+        model_versions: KnownModels,
     ) -> ModelPlacement:
-        """The one binding of the service."""
+        """Build the placement from the service's single binding."""
         (binding,) = bindings
         version = versions[binding.artifact_id]
-        model = known.get(version.pk)
+        model = model_versions.get(version.pk)
         return ModelPlacement(
             workload=Workload(target.namespace, binding.workload, self.kind),
             storage_uri=model_address(version, model),
@@ -98,45 +97,44 @@ class InferenceServiceWorkload(BoundWorkload):
 
 def _check_canary(binding: WorkloadBinding, target: Target) -> None:
     percents = binding.canary_percents
-    are_parts = all(type(each) is int and 1 <= each <= 99 for each in percents)  # noqa: PLR2004 -- percent
-    if not are_parts or sorted(set(percents)) != percents or len(percents) > MOST_PARTS:
+    are_valid = all(type(percent) is int and 1 <= percent <= 99 for percent in percents)  # noqa: PLR2004 -- percent
+    if not are_valid or sorted(set(percents)) != percents or len(percents) > MOST_PARTS:
         raise TargetRefused.of(
             "canary_percents",
-            f"Use up to {MOST_PARTS} whole numbers from 1 to 99, each greater than the one before, "
-            "such as 10, 50.",
+            f"Use up to {MOST_PARTS} increasing integers from 1 to 99, such as 10, 50.",
         )
     hold_seconds = len(percents) * binding.canary_hold_seconds
     if hold_seconds >= target.timeout_seconds:
         raise TargetRefused.of(
             "canary_hold_seconds",
-            f"The parts would be held for {hold_seconds} seconds, but the target allows an attempt "
-            f"{target.timeout_seconds}. Hold them for less, or give the target more time.",
+            f"The canary steps take {hold_seconds} seconds, but the target's timeout is "
+            f"{target.timeout_seconds} seconds. Shorten the steps or increase the timeout.",
         )
 
 
-def model_address(version: ArtifactVersion, known: ModelVersion | None) -> str:
-    """Return the address from which KServe loads the model: as MLflow resolved it, if it is MLflow's.
+def model_address(version: ArtifactVersion, model_version: ModelVersion | None) -> str:
+    """Return the URI that KServe loads the model from, preferring the one that MLflow resolved.
 
     Raises:
-        DefiniteNo: KServe cannot load a model from there.
+        DefiniteNo: KServe cannot load a model from the URI.
     """
-    address = known.download_uri if known is not None else version.uri
-    why_not = why_not_loadable(address)
-    if why_not:
-        said = f" from {address}" if address else ""
-        raise DefiniteNo(f"KServe cannot load {version}{said}: {why_not}.")
-    return address
+    uri = model_version.download_uri if model_version is not None else version.uri
+    error = why_not_loadable(uri)
+    if error:
+        detail = f" from {uri}" if uri else ""
+        raise DefiniteNo(f"KServe cannot load {version}{detail}: {error}.")
+    return uri
 
 
-def _format_of(version: ArtifactVersion, known: ModelVersion | None) -> str:
-    flavours = known.flavours if known is not None else {}
-    for flavour, model_format in FORMATS_OF_FLAVOURS.items():
-        if flavour in flavours:
+def _format_of(version: ArtifactVersion, model_version: ModelVersion | None) -> str:
+    flavors = model_version.flavours if model_version is not None else {}
+    for flavor, model_format in FORMATS_OF_FLAVOURS.items():
+        if flavor in flavors:
             return model_format
-    said = f"its flavours are {', '.join(sorted(flavours))}" if flavours else "it names no flavour"
+    detail = f"its flavors are {', '.join(sorted(flavors))}" if flavors else "it has no flavors"
     raise DefiniteNo(
-        f"Nobody says in which format {version} is: {said}. Name the model format in the binding of "
-        f"{version.artifact.name}, such as sklearn, xgboost or mlflow."
+        f"Cannot determine the model format of {version}: {detail}. Set the model format in the "
+        f"binding of {version.artifact.name}, such as sklearn, xgboost or mlflow."
     )
 
 

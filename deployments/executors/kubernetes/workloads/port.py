@@ -1,4 +1,4 @@
-"""What differs between kinds of workload: what they run, what a binding says, what is signed."""
+"""The base class for workload kinds."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
@@ -11,19 +11,19 @@ from deployments.models import Target, WorkloadBinding
 from models_registry.models import ModelVersion
 
 Versions = Mapping[int, ArtifactVersion]
-"""By artifact."""
+"""Artifact versions by artifact ID."""
 KnownModels = Mapping[int, ModelVersion]
-"""What MLflow knows of a model, by artifact version."""
+"""Model versions by artifact version ID."""
 
 
 class BoundWorkload(ABC):
-    """One kind of workload.
+    """A kind of workload that an artifact can be bound to.
 
     Attributes:
-        kind: as bindings and statements name it.
-        artifact_kind: what it runs.
-        rule: the same in words: "a container runs an image".
-        columns: what a binding says besides what all kinds have.
+        kind: the identifier used in bindings and approval statements.
+        artifact_kind: the kind of artifact that it runs.
+        rule: the same as a phrase, such as "a container runs an image".
+        columns: the binding fields that are specific to this kind.
     """
 
     kind: WorkloadKind
@@ -33,17 +33,17 @@ class BoundWorkload(ABC):
 
     @abstractmethod
     def check(self, binding: WorkloadBinding, target: Target) -> None:
-        """Refuse a binding that does not fit.
+        """Validate a binding.
 
         Raises:
-            TargetRefused, InvalidInput: with the field.
+            TargetRefused, InvalidInput: a field is invalid.
         """
 
     @abstractmethod
     def signed(self, binding: WorkloadBinding) -> Document:
-        """Return what the signed statement says of a binding, besides what it says of all.
+        """Return the binding's kind-specific fields for the approval statement.
 
-        A member that is added later may only appear where it is set.
+        A field added later must appear only when it is set, so that existing approvals stay valid.
         """
 
     @abstractmethod
@@ -52,10 +52,10 @@ class BoundWorkload(ABC):
         target: Target,
         bindings: Sequence[WorkloadBinding],
         versions: Versions,
-        known: KnownModels,
+        model_versions: KnownModels,
     ) -> Placement:
-        """Return what one workload shall run by its bindings.
+        """Return the desired state of one workload from its bindings.
 
         Raises:
-            DefiniteNo: a version cannot run there.
+            DefiniteNo: a version cannot run in the workload.
         """

@@ -1,4 +1,4 @@
-"""A Rollout of Argo, which shifts the traffic by its own steps."""
+"""Argo Rollouts workloads, which shift traffic with their own steps."""
 
 from typing import Final
 
@@ -7,8 +7,6 @@ from deployments.executors.kubernetes.workloads.containers import ContainerWorkl
 
 
 class RolloutWorkload(ContainerWorkload):
-    """Its containers run images."""
-
     kind = WorkloadKind.ROLLOUT
 
 

@@ -1,4 +1,4 @@
-"""A StatefulSet: its pods are replaced one after the other."""
+"""StatefulSet workloads."""
 
 from typing import Final
 
@@ -7,8 +7,6 @@ from deployments.executors.kubernetes.workloads.containers import ContainerWorkl
 
 
 class StatefulSetWorkload(ContainerWorkload):
-    """Its containers run images."""
-
     kind = WorkloadKind.STATEFUL_SET
 
 
