@@ -1,4 +1,4 @@
-"""Background jobs of the notifier process. An app defines ``ERRAND`` in its ``errand.py``."""
+"""Background jobs of the notifier process. An app defines ``JOB`` in its ``notifier_job.py``."""
 
 from collections.abc import Sequence
 from functools import cache
@@ -25,4 +25,4 @@ class Errand(Protocol):
 @cache
 def errands() -> Sequence[Errand]:
     """Return the jobs of all installed apps."""
-    return [module.ERRAND for module in load_app_modules("errand")]
+    return [module.JOB for module in load_app_modules("notifier_job")]

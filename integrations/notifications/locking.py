@@ -12,7 +12,7 @@ def lock_subscription(pk: int, *, by: User) -> Subscription:
     Raises:
         NotFound: the subscription does not exist or is not visible to the user.
         NotPermitted: the user cannot manage it.
-        WrongMoment: the subscription has ended.
+        InvalidState: the subscription has ended.
     """
     visible = Subscription.objects.visible_to(by).filter(pk=pk)
     locked = Subscription.objects.select_for_update(of=("self",), no_key=True)

@@ -46,7 +46,7 @@ def check_destination(subscription: Subscription) -> bool:
 
 
 def require_not_paused(subscription: Subscription) -> None:
-    """Raise ``WrongMoment`` if the subscription is paused."""
+    """Raise ``InvalidState`` if the subscription is paused."""
     if subscription.paused_at:
         raise WrongMoment(PAUSED_MESSAGE)
 

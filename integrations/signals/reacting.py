@@ -24,13 +24,13 @@ from releases.models import ChangeKind, ChangeRequest
 
 
 @transaction.atomic(durable=True)
-def react(signal_id: int) -> None:
+def react(alert_id: int) -> None:
     """Open the request that the alert's source is configured for. Safe to repeat.
 
     The request and its link to the alert are committed together, so closing the alert always finds
     it.
     """
-    due = Signal.objects.open().filter(pk=signal_id, is_due=True)
+    due = Signal.objects.open().filter(pk=alert_id, is_due=True)
     environment = Environment.objects.filter(signals__in=due).first()
     if environment is None:
         return
@@ -48,10 +48,10 @@ def react(signal_id: int) -> None:
 
 
 @transaction.atomic(durable=True)
-def cancel_outdated_retraining(signal_id: int) -> None:
+def cancel_outdated_retraining(alert_id: int) -> None:
     """Withdraw a waiting retraining request if the model version that caused the alert was replaced."""
     rows = Signal.objects.select_for_update(of=("self",), no_key=True)
-    alert = rows.select_related("environment", "retraining__model__artifact").get(pk=signal_id)
+    alert = rows.select_related("environment", "retraining__model__artifact").get(pk=alert_id)
     if alert.environment is None or alert.retraining is None:
         return
     subject = alert.retraining.model.artifact

@@ -1,4 +1,4 @@
-"""Pipeline templates for each CI system. They also appear in docs/ci/, and tests run them."""
+"""Pipeline templates for each CI system. They also appear in docs/integrations/, and tests run them."""
 
 import re
 from pathlib import Path

@@ -12,31 +12,31 @@ from integrations.deployment_gates.system import Question
 
 @transaction.atomic(durable=True)
 def take_question(
-    connection: GateConnection, question: Question, *, by: User | None = None
+    connection: GateConnection, gate_input: Question, *, by: User | None = None
 ) -> GateRequest:
     """Store the request until it is decided. A repeated request returns the same row.
 
     No audit event is recorded until there is a decision.
     """
     environments = connection.project.environments.in_use().filter(
-        name__now_or_formerly=question.environment.lower()
+        name__now_or_formerly=gate_input.environment.lower()
     )
     gate_request, _ = GateRequest.objects.get_or_create(
         connection=connection,
-        external_id=question.external_id,
+        external_id=gate_input.external_id,
         defaults={
-            "run": question.run,
-            "named": question.environment[:255],
+            "run": gate_input.run,
+            "named": gate_input.environment[:255],
             "environment": environments.first(),
-            "commit": question.commit,
-            "repository": question.repository[:500],
+            "commit": gate_input.commit,
+            "repository": gate_input.repository[:500],
             "asked_by": by,
-            "asked_for": question.change_request,
+            "asked_for": gate_input.change_request,
             # Shown to users as a link, so accept only HTTP URLs.
-            "link": question.link if question.link.startswith(("https://", "http://")) else "",
-            "answer": dict(question.answer),
-            "lent": question.lent and sealed(question.lent, connection, question.external_id),
-            "needless": question.needless,
+            "link": gate_input.link if gate_input.link.startswith(("https://", "http://")) else "",
+            "answer": dict(gate_input.answer),
+            "lent": gate_input.lent and sealed(gate_input.lent, connection, gate_input.external_id),
+            "needless": gate_input.needless,
             "expires_at": timezone.now() + known_systems()[connection.system].waits_for,
         },
     )

@@ -22,7 +22,7 @@ def ask_for_test(pk: int, *, by: User) -> Delivery:
     Raises:
         NotFound: the subscription does not exist or is not visible to ``by``.
         NotPermitted: ``by`` cannot manage the subscription.
-        WrongMoment: the subscription has ended or is paused.
+        InvalidState: the subscription has ended or is paused.
     """
     subscription = lock_subscription(pk, by=by)
     require_not_paused(subscription)

@@ -26,7 +26,7 @@ def change_subscription(pk: int, changes: dict[str, Any], *, by: User) -> Subscr
         NotFound: the subscription does not exist or is not visible to ``by``.
         NotPermitted: ``by`` cannot manage the subscription.
         InvalidInput: a field is invalid or cannot be changed.
-        WrongMoment: the subscription has ended.
+        InvalidState: the subscription has ended.
     """
     subscription = lock_subscription(pk, by=by)
     if unknown := changes.keys() - set(CHANGEABLE):

@@ -19,7 +19,7 @@ def confirm_subscription(pk: int, *, by: User) -> Subscription:
     Raises:
         NotFound: there is no such subscription that ``by`` can see.
         NotPermitted: ``by`` does not manage its project.
-        WrongMoment: it has ended, or is not paused.
+        InvalidState: it has ended, or is not paused.
     """
     subscription = lock_subscription(pk, by=by)
     require_to_tell(subscription.project, by)

@@ -17,7 +17,7 @@ def end_subscription(pk: int, *, by: User) -> Subscription:
         NotFound: the subscription does not exist or is not visible to ``by``.
         NotPermitted: ``by`` cannot manage the subscription.
         InvalidInput: it is a personal subscription, which can be emptied but not ended.
-        WrongMoment: the subscription has already ended.
+        InvalidState: the subscription has already ended.
     """
     subscription = lock_subscription(pk, by=by)
     if subscription.only_mine:

@@ -20,7 +20,7 @@ def send_again(pk: int, *, by: User) -> Delivery:
     Raises:
         NotFound: the delivery does not exist or is not visible to ``by``.
         NotPermitted: ``by`` cannot manage the subscription.
-        WrongMoment: the subscription has ended or is paused.
+        InvalidState: the subscription has ended or is paused.
     """
     subscription_id = Delivery.objects.filter(pk=pk).values_list("subscription", flat=True).first()
     if subscription_id is None:

@@ -40,7 +40,7 @@ def subscribe(  # noqa: PLR0913 -- keyword-only form fields
     Raises:
         NotPermitted: ``by`` cannot add this destination.
         InvalidInput: a field is invalid.
-        WrongMoment: the account has reached the subscription limit.
+        InvalidState: the account has reached the subscription limit.
     """
     subscription = Subscription(
         owner=by,

@@ -17,7 +17,7 @@ def end_source(source: SignalSource, *, by: User) -> SignalSource:
 
     Raises:
         NotPermitted: the user cannot manage the source's project, or all projects.
-        WrongMoment: the source is already disabled.
+        InvalidState: the source is already disabled.
     """
     row = SignalSource.objects.select_for_update(no_key=True).get(pk=source.pk)
     if row.project is not None:

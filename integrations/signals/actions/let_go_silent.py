@@ -13,12 +13,12 @@ SILENT_AFTER = timedelta(hours=24)
 
 
 @transaction.atomic(durable=True)
-def let_go_silent(signal_id: int) -> bool:
+def let_go_silent(alert_id: int) -> bool:
     """Close the alert if it is stale, and return whether it was closed."""
     now = timezone.now()
     rows = Signal.objects.select_for_update(of=("self",), no_key=True)
     related = rows.select_related("source", "environment__project", "finding")
-    alert = related.filter(pk=signal_id, state=SignalState.OPEN).first()
+    alert = related.filter(pk=alert_id, state=SignalState.OPEN).first()
     if alert is None or now - alert.heard_at < SILENT_AFTER:
         return False
     finish(

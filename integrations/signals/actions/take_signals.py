@@ -61,11 +61,11 @@ def _read(source: SignalSource, body: Any) -> Sequence[Heard]:
 
 
 @transaction.atomic(durable=True)
-def _keep(source: SignalSource, heard: Sequence[Heard]) -> None:
+def _keep(source: SignalSource, incoming: Sequence[Heard]) -> None:
     # Lock the source, so that concurrent identical payloads create one alert.
     source = SignalSource.objects.select_for_update(no_key=True).get(pk=source.pk)
     now = timezone.now()
-    newest = {parsed.key[:LONGEST_KEY]: parsed for parsed in heard[:MOST]}
+    newest = {parsed.key[:LONGEST_KEY]: parsed for parsed in incoming[:MOST]}
     related = ("source", "environment__project", "finding__environment", "finding__project")
     existing = Signal.objects.filter(source=source, key__in=newest).select_related(*related)
     latest_by_key = {
@@ -81,7 +81,7 @@ def _keep(source: SignalSource, heard: Sequence[Heard]) -> None:
         elif now - alert.heard_at >= WRITTEN_EVERY:
             alert.heard_at, alert.times = now, alert.times + 1
             alert.save(update_fields=["heard_at", "times"])
-    ignored = len(heard) - MOST
+    ignored = len(incoming) - MOST
     warning = (
         f"{ignored} alerts were ignored because the payload had too many." if ignored > 0 else ""
     )

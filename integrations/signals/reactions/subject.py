@@ -26,7 +26,7 @@ def find_subject(alert: Signal, environment: Environment, timeline: Timeline) ->
     """Return the deployed artifact that the alert's labels name; None if they name no subject.
 
     Raises:
-        WrongMoment: the labels do not identify exactly one deployed artifact.
+        InvalidState: the labels do not identify exactly one deployed artifact.
     """
     artifacts = Artifact.objects.filter(project=environment.project_id)
     deployed = [artifact for artifact in artifacts if timeline.current_digest(artifact.pk)]
@@ -68,7 +68,7 @@ def check_cause(
     """Check that the alert started while the subject's current content was deployed.
 
     Raises:
-        WrongMoment: it started under other content, or during a rollout when it could be either.
+        InvalidState: it started under other content, or during a rollout when it could be either.
     """
     change = timeline.last_change(None if subject is None else [subject.pk])
     if change is None:
@@ -102,7 +102,7 @@ def check_target(
     """Check that ``change`` did not replace the release while an alert was firing under it.
 
     Raises:
-        WrongMoment: it did, so the change may be the fix and the release the problem.
+        InvalidState: it did, so the change may be the fix and the release the problem.
     """
     deployed = ChangeRequest.objects.filter(environment=environment, release=release)
     since = deployed.aggregate(at=Max("deployed_at"))["at"]
