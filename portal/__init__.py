@@ -1,4 +1,4 @@
-"""The roof: settings, URLs, Celery, sign-in, dashboard, error table, embedded services, demo."""
+"""The Django project package: settings, URLs, Celery, sign-in and pages that span apps."""
 
 from portal.celery import app as celery_app
 

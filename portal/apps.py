@@ -1,4 +1,4 @@
-"""The roof over the apps."""
+"""App configuration for the project package."""
 
 import gc
 
@@ -10,5 +10,5 @@ class PortalConfig(AppConfig):
     verbose_name = "Portal"
 
     def ready(self) -> None:
-        """Leave what is loaded out of the collector's work: at the end of each command it takes a while."""
+        """Exclude loaded objects from garbage collection, which would slow down every command's exit."""
         gc.freeze()

@@ -1,14 +1,12 @@
-"""What can happen to the installation as a whole."""
+"""Audit events that concern the whole installation."""
 
 from audit.names import EventName
 
 
 class PortalEvent(EventName):
-    """Events of the portal itself."""
-
     DEMO_LOADED = (
         "portal.demo_loaded",
-        "{actor} loaded the demo: everything before this entry is an invented history.",
+        "{actor} loaded the demo. All earlier entries are sample data.",
     )
-    BACKED_UP = "portal.backed_up", "The operator's job says that a backup was made."
-    BACKUP_FAILED = "portal.backup_failed", "The operator's job says that a backup failed."
+    BACKED_UP = "portal.backed_up", "The backup job reported a successful backup."
+    BACKUP_FAILED = "portal.backup_failed", "The backup job reported a failed backup."

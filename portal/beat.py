@@ -1,4 +1,4 @@
-"""The clock of everything that happens again and again."""
+"""The Celery beat scheduler for periodic tasks."""
 
 from typing import Any
 
@@ -6,21 +6,23 @@ from celery.beat import PersistentScheduler
 
 
 class SteadyScheduler(PersistentScheduler):
-    """Celery's own, that goes on when the machine's clock is set back.
+    """A scheduler that keeps running tasks when the system clock is set back.
 
-    Celery compares the clock with when a task was last sent (``schedule.is_due``). What was sent at a later
-    time than it is now would wait until that time has come again.
+    Celery compares the clock with each task's last run (``schedule.is_due``). A last run in the
+    future would delay the task until the clock catches up.
     """
 
     def tick(self, *args: Any, **kwargs: Any) -> float:
-        """Take what was sent in the future for sent now."""
+        """Reset any last run in the future to the current time."""
         entries = self.schedule.values()
-        ahead = [
-            each for each in entries if each.last_run_at and each.last_run_at > each.default_now()
+        future_entries = [
+            entry
+            for entry in entries
+            if entry.last_run_at and entry.last_run_at > entry.default_now()
         ]
-        for each in ahead:
-            each.last_run_at = each.default_now()
-        if ahead:
+        for future_entry in future_entries:
+            future_entry.last_run_at = future_entry.default_now()
+        if future_entries:
             self.populate_heap()
         seconds: float = super().tick(*args, **kwargs)
         return seconds

@@ -1,4 +1,4 @@
-"""The cache may be away; the portal goes on without it."""
+"""A cache backend that lets Gatehouse keep working while Redis is unavailable."""
 
 from typing import Any, Final
 
@@ -15,14 +15,14 @@ log = structlog.get_logger(__name__)
 _breaker: Final = CircuitBreaker()
 
 TRIES: Final = "allauth:rl:"
-"""How the keys begin under which the sign-in counts tries (allauth.core.internal.ratelimit)."""
+"""The key prefix of sign-in attempt counters (allauth.core.internal.ratelimit)."""
 
 
 class _Client(RedisCacheClient):
-    """Django makes a client for each call, which takes as long as the call itself."""
+    """Reuse Redis clients. Django creates one per call, which costs as much as the call itself."""
 
     def get_client(self, key: Any = None, *, write: bool = False) -> Any:
-        """Return the one of the server's pool; it may be used by several threads."""
+        """Return the pool's client, which is thread-safe."""
         pool = self._get_connection_pool(write)  # type: ignore[attr-defined]  # not in the stubs
         if pool not in self._clients:
             self._clients[pool] = super().get_client(key, write=write)
@@ -34,42 +34,37 @@ class _Client(RedisCacheClient):
 
 
 class ForgivingRedisCache(RedisCache):
-    """Redis as a cache that answers "not there" while the server is away.
+    """A Redis cache that treats an outage as a cache miss.
 
-    Tries to sign in are counted all the same, by each process for itself: else nobody could sign in, or
-    whoever keeps the server busy could guess passwords without end. Nothing else is kept in a process, since
-    another one could not take it back: a session that was ended there would live on here.
+    During an outage, each process counts sign-in attempts in memory. Otherwise either nobody could
+    sign in, or an attacker who overloads Redis could guess passwords without limit. Nothing else is
+    cached in memory, because other processes could not invalidate it: an ended session would stay
+    valid.
     """
 
     def __init__(self, server: Any, params: dict[str, Any]) -> None:
-        """Begin with nothing counted here."""
         super().__init__(server, params)
         self._class = _Client
         self._tries = LocMemCache("tries", {})
 
     def get(self, key: Any, default: Any = None, version: int | None = None) -> Any:
-        """Return the value, or the default when it or the server is missing."""
+        """Return the value, or the default on a miss or an outage."""
         return self._asked("get", key, default, version, otherwise=default)
 
     def get_many(self, keys: Any, version: int | None = None) -> dict[Any, Any]:
-        """Return what is there of the values."""
-        found: dict[Any, Any] = self._asked("get_many", keys, version, otherwise={})
-        return found
+        values: dict[Any, Any] = self._asked("get_many", keys, version, otherwise={})
+        return values
 
     def has_key(self, key: Any, version: int | None = None) -> bool:
-        """Return whether there is a value."""
         return bool(self._asked("has_key", key, version, otherwise=False))
 
     def set(self, key: Any, value: Any, timeout: Any = 300, version: int | None = None) -> None:
-        """Keep the value if the server is there."""
         self._asked("set", key, value, timeout, version, otherwise=None)
 
     def add(self, key: Any, value: Any, timeout: Any = 300, version: int | None = None) -> bool:
-        """Keep the value if it is new and the server is there."""
         return bool(self._asked("add", key, value, timeout, version, otherwise=False))
 
     def delete(self, key: Any, version: int | None = None) -> bool:
-        """Forget the value if the server is there."""
         return bool(self._asked("delete", key, version, otherwise=False))
 
     def _asked(self, method: str, *arguments: Any, otherwise: Any) -> Any:

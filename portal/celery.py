@@ -1,7 +1,7 @@
-"""Celery: the nudges and the table of sweeps.
+"""The Celery application and its periodic task schedule.
 
-The row is the work and the message only a nudge (docs/adr/0006): every task here can be lost with the
-broker, and the next sweep finds the row that still waits. Tasks are idempotent or resumable under a lease.
+The database is the source of truth for pending work (docs/adr/0006). If the broker loses a message,
+the next sweep finds the pending row. Tasks are idempotent or resumable under a lease.
 """
 
 import gc
@@ -19,10 +19,10 @@ os.environ.setdefault("DJANGO_SETTINGS_MODULE", "devkit.settings")
 
 app = Celery("gatehouse")
 app.conf.update(
-    # Celery closes the database connection after each task unless told otherwise; opening one takes longer
-    # than most tasks. The name is Celery's own, prefix and all.
+    # By default Celery closes the database connection after each task, and reconnecting takes
+    # longer than most tasks. The CELERY_ prefix is part of this setting's name.
     CELERY_DB_REUSE_MAX=1000,
-    # Longer than the longest task, or the broker hands a running task to a second worker.
+    # Must exceed the longest task, or the broker redelivers a running task to another worker.
     broker_transport_options={
         "visibility_timeout": 3600,
         "socket_timeout": 30,
@@ -44,66 +44,72 @@ app.conf.update(
     task_publish_retry_policy={"max_retries": 1, "interval_start": 0.1},
     beat_scheduler="portal.beat:SteadyScheduler",
     beat_schedule={
-        "change requests whose nudge was lost, whose time has come or has run out": {
+        "advance stalled, scheduled and expired change requests": {
             "task": "releases.sweep",
             "schedule": 10.0,
         },
-        "deployments that wait or whose worker died": {
+        "resume pending and abandoned deployments": {
             "task": "deployments.sweep",
             "schedule": 5.0,
         },
-        "gates that closed behind what runs": {
+        "recheck the gates of deployed releases": {
             "task": "deployments.judge_everything",
             "schedule": crontab(minute="20"),
         },
-        "model registries that are due, and what waits for MLflow": {
+        "sync model registries and retry pending MLflow calls": {
             "task": "models_registry.sweep",
             "schedule": 10.0,
         },
-        "retraining requests that wait, or whose time is over": {
+        "process pending and expired retraining requests": {
             "task": "models_registry.sweep_retraining",
             "schedule": 10.0,
         },
-        "evidence packs that no worker is busy with": {
+        "resume pending evidence packs": {
             "task": "audit.sweep_packs",
             "schedule": 15.0,
         },
-        "counts of controls that no worker is busy with": {
+        "resume pending control evaluations": {
             "task": "audit.sweep_control_counts",
             "schedule": 60.0,
         },
-        "signals that no worker reacted to, or that nobody repeats": {
+        "process unhandled and stale alerts": {
             "task": "signals.sweep",
             "schedule": 30.0,
         },
-        "the words of the log": {"task": "audit.index_words", "schedule": 5.0},
-        "signs of life of the log": {"task": "audit.heartbeat", "schedule": crontab(minute="0")},
-        "what is late, missing or silent in the log": {"task": "audit.watch", "schedule": 60.0},
-        "the whole log": {"task": "audit.verify", "schedule": crontab(hour="2", minute="30")},
-        "checkpoints for those who keep them": {
+        "update the audit log search index": {"task": "audit.index_words", "schedule": 5.0},
+        "record the audit log heartbeat": {
+            "task": "audit.heartbeat",
+            "schedule": crontab(minute="0"),
+        },
+        "monitor the audit log for delays and gaps": {"task": "audit.watch", "schedule": 60.0},
+        "verify the audit log": {
+            "task": "audit.verify",
+            "schedule": crontab(hour="2", minute="30"),
+        },
+        "publish checkpoints to external stores": {
             "task": "audit.hand_out_checkpoint",
             "schedule": crontab(minute="10"),
         },
-        "checkpoints by mail": {
+        "email the checkpoint": {
             "task": "audit.mail_checkpoint",
             "schedule": crontab(hour="6", minute="0"),
         },
-        "erasures that no worker is busy with, or that a restore undid": {
+        "resume pending erasures and repeat those undone by a restore": {
             "task": "catalog.sweep_erasures",
             "schedule": 30.0,
         },
-        "erasures without a receipt": {"task": "audit.sweep_receipts", "schedule": 15.0},
-        "data whose time is over": {
+        "create missing erasure receipts": {"task": "audit.sweep_receipts", "schedule": 15.0},
+        "delete data past its retention period": {
             "task": "audit.prune",
             "schedule": crontab(hour="3", minute="45"),
         },
-        "memberships that ended": {"task": "catalog.expire_memberships", "schedule": 60.0},
-        "what came by tokens while they were revoked": {
+        "expire memberships": {"task": "catalog.expire_memberships", "schedule": 60.0},
+        "stop work submitted during token revocation": {
             "task": "catalog.stop_latecomers",
             "schedule": 30.0,
         },
-        "signs of life of the schedule itself": {"task": "portal.heartbeat", "schedule": 15.0},
-        "kept answers that nobody repeats any more": {
+        "record the scheduler heartbeat": {"task": "portal.heartbeat", "schedule": 15.0},
+        "delete expired idempotency keys": {
             "task": "portal.forget_idempotency_keys",
             "schedule": 600.0,
         },
@@ -115,7 +121,7 @@ app.autodiscover_tasks()
 
 @worker_init.connect
 def load_before_forking(**_: Any) -> None:
-    """Load what the first carry-out of each process would load, once and for all of them."""
+    """Import the cluster client before forking, so that no worker process loads it on first use."""
     import_string(settings.CLUSTER_CLIENT)
     gc.collect()
     gc.freeze()
@@ -123,5 +129,5 @@ def load_before_forking(**_: Any) -> None:
 
 @task_prerun.connect
 def look_after_connections(**_: Any) -> None:
-    """Give a task what a request gets: a connection that broke since is replaced, not tripped over."""
+    """Replace broken database connections before each task, as Django does before each request."""
     close_old_connections()

@@ -1,4 +1,4 @@
-"""What every page shows round its content: the way about, what waits, who is signed in."""
+"""Context processor for the navigation bar: menus, inbox count and account menu."""
 
 from dataclasses import dataclass
 from functools import cache
@@ -15,7 +15,7 @@ from portal.inbox.inbox import count_waiting_for
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """An entry of the main navigation: the route it leads to and how it looks."""
+    """The definition of a navigation link."""
 
     route: str
     label: str
@@ -24,7 +24,7 @@ class Place:
 
 @dataclass(frozen=True, slots=True)
 class Item:
-    """A place as one page shows it; beside the inbox stands how much waits there."""
+    """A navigation link as rendered for the current page. The inbox link shows a count."""
 
     url: str
     label: str
@@ -35,7 +35,7 @@ class Item:
 
 @dataclass(frozen=True, slots=True)
 class Account:
-    """The signed-in person's corner."""
+    """The signed-in user's menu."""
 
     name: str
     username: str
@@ -49,12 +49,12 @@ MAIN: Final = (
     Place("catalog:projects", "Projects", "stack-2"),
     Place("releases:calendar", "Calendar", "calendar"),
     Place("releases:policies", "Policies", "scale"),
-    Place("audit:events", "Audit", "history"),
-    Place("signals:signals", "Signals", "eye"),
-    Place("catalog:people", "People", "users"),
-    Place("catalog:service-accounts", "Machines", "robot"),
+    Place("audit:events", "Audit log", "history"),
+    Place("signals:signals", "Alerts", "eye"),
+    Place("catalog:people", "Users", "users"),
+    Place("catalog:service-accounts", "Service accounts", "robot"),
 )
-SYSTEM: Final = Place("portal:system", "How Gatehouse is", "heart-rate-monitor")
+SYSTEM: Final = Place("portal:system", "System status", "heart-rate-monitor")
 SECRETS: Final = Place("secrets:bindings", "Secrets", "lock")
 ADMIN_ONLY: Final = (SYSTEM, SECRETS)
 ACCOUNT: Final = (
@@ -62,13 +62,13 @@ ACCOUNT: Final = (
     Place("notifications:mine", "Notifications", "bell"),
     Place("catalog:my-absences", "Absences", "calendar-time"),
     Place("catalog:time-zone", "Time zone", "world"),
-    Place("catalog:my-tokens", "Your tokens", "key"),
+    Place("catalog:my-tokens", "API tokens", "key"),
     Place("account_change_password", "Change password", "lock"),
 )
 
 
 class Navigation:
-    """Computed when a template asks: a page without the bar (an error, a partial) costs nothing."""
+    """Lazy navigation context, so that error pages and partials run no extra queries."""
 
     def __init__(self, request: HttpRequest, user: User) -> None:
         self._request = request
@@ -76,7 +76,7 @@ class Navigation:
 
     @cached_property
     def main(self) -> tuple[Item, ...]:
-        return tuple(self._item(place) for place in MAIN)
+        return tuple(self._item(entry) for entry in MAIN)
 
     @cached_property
     def account(self) -> Account:
@@ -84,18 +84,18 @@ class Navigation:
             name=self._user.display_name or self._user.username,
             username=self._user.username,
             items=tuple(
-                self._item(place)
-                for place in ACCOUNT
-                if place not in ADMIN_ONLY or self._user.is_superuser
+                self._item(entry)
+                for entry in ACCOUNT
+                if entry not in ADMIN_ONLY or self._user.is_superuser
             ),
             logout_url=reverse("account_logout"),
         )
 
     @property
     def help_url(self) -> str:
-        """What the manual says about this page."""
-        found = self._request.resolver_match
-        return help_for(found.view_name if found else "")
+        """The URL of the help page for the current view."""
+        match = self._request.resolver_match
+        return help_for(match.view_name if match else "")
 
     @property
     def search_url(self) -> str:
@@ -105,24 +105,24 @@ class Navigation:
     def search_term(self) -> str:
         return self._request.GET.get("q", "") if self._request.path == self.search_url else ""
 
-    def _item(self, place: Place) -> Item:
-        url = _address_of(place)
+    def _item(self, entry: Place) -> Item:
+        url = _address_of(entry)
         path = self._request.path
-        here = path == url if url == "/" else path.startswith(url)
-        return Item(url, place.label, place.icon, is_current=here, is_inbox=place is INBOX)
+        is_current = path == url if url == "/" else path.startswith(url)
+        return Item(url, entry.label, entry.icon, is_current=is_current, is_inbox=entry is INBOX)
 
     @cached_property
     def waiting(self) -> int:
-        """How many things whoever looks has to do."""
+        """The number of pending tasks in the user's inbox."""
         return count_waiting_for(self._user)
 
 
 @cache
-def _address_of(place: Place) -> str:
-    return reverse(place.route)
+def _address_of(entry: Place) -> str:
+    return reverse(entry.route)
 
 
 def navigation(request: HttpRequest) -> dict[str, Any]:
-    """`navigation` for templates; nothing for people who are not signed in."""
+    """Provide ``navigation`` to templates. It is None for anonymous users."""
     user = getattr(request, "user", None)
     return {"navigation": Navigation(request, user) if isinstance(user, User) else None}

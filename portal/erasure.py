@@ -1,4 +1,4 @@
-"""What the roof erases of a person: answers that were kept to be repeated, and addresses for signing in."""
+"""Erase a user's stored idempotent responses and sign-in email addresses."""
 
 from allauth.account.models import EmailAddress
 
@@ -8,7 +8,6 @@ from portal.models import IdempotencyKey
 
 
 def erase(person: User) -> Erased:
-    """Forget both."""
-    answers, _ = IdempotencyKey.objects.filter(account=person).delete()
-    addresses, _ = EmailAddress.objects.filter(user=person).delete()
-    return Erased({"kept answers": answers, "addresses": addresses})
+    response_count, _ = IdempotencyKey.objects.filter(account=person).delete()
+    address_count, _ = EmailAddress.objects.filter(user=person).delete()
+    return Erased({"kept answers": response_count, "addresses": address_count})

@@ -1,4 +1,4 @@
-"""Who signed in with a password that somebody else chose is asked for their own before anything else."""
+"""Require users with a temporary password to change it before doing anything else."""
 
 from collections.abc import Callable
 from http import HTTPStatus
@@ -14,18 +14,17 @@ from portal.api import errors
 from portal.middleware import bears_a_token
 
 WITHOUT: Final = ("/accounts/", "/cli/", "/livez", "/readyz", "/metrics")
-"""Signing in and out, changing the password, and what is no page."""
+"""Paths for signing in and out and changing the password, and paths that are not pages."""
 
 
 class GivenPasswordMiddleware:
-    """Redirect such a session to the password page, and deny it access to the API."""
+    """Redirect users with a temporary password to the password page, and deny them API access."""
 
     def __init__(self, get_response: Callable[[HttpRequest], HttpResponse]) -> None:
         self.get_response = get_response
         self._without = (*WITHOUT, settings.STATIC_URL)
 
     def __call__(self, request: HttpRequest) -> HttpResponse:
-        """Answer the request."""
         if bears_a_token(request) or request.path.startswith(self._without):
             return self.get_response(request)
         if not getattr(request.user, "password_is_given", False):

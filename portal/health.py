@@ -1,4 +1,4 @@
-"""Is the process alive, and can the portal do its work."""
+"""Liveness and readiness endpoints."""
 
 import threading
 import time
@@ -28,52 +28,50 @@ WORKER_MUST_ANSWER_WITHIN: Final = 1.0
 @require_safe
 @never_cache
 def alive(_request: HttpRequest) -> JsonResponse:
-    """Answer that this process answers; asks nobody else, so that a lost database restarts no web server."""
+    """Report liveness. Checks no dependency, so a database outage does not restart web servers."""
     return JsonResponse({"status": OK})
 
 
 @require_safe
 @never_cache
 def ready(_request: HttpRequest) -> JsonResponse:
-    """Answer 200 when every part answers, else 503; the body says how each part is."""
-    parts = {name: check() for name, check in PARTS.items()}
-    fine = all(answer == OK for answer in parts.values())
-    status = OK if fine else "not ready"
-    return JsonResponse({"status": status, "parts": parts}, status=200 if fine else 503)
+    """Return 200 if all components are healthy, otherwise 503, with the status of each."""
+    results = {name: check() for name, check in PARTS.items()}
+    is_ready = all(result == OK for result in results.values())
+    status = OK if is_ready else "not ready"
+    return JsonResponse({"status": status, "parts": results}, status=200 if is_ready else 503)
 
 
 def database() -> str:
-    """Return how the database is."""
     try:
         with connection.cursor() as cursor:
             cursor.execute("SELECT 1")
     except DatabaseError:
-        return "does not answer"
+        return "not responding"
     return OK
 
 
 def broker() -> str:
-    """Return how the broker is."""
     try:
         with redis.Redis.from_url(
             settings.CELERY_BROKER_URL, socket_timeout=1, socket_connect_timeout=1
         ) as client:
             client.ping()
     except RedisError:
-        return "does not answer"
+        return "not responding"
     return OK
 
 
 class Worker:
-    """Asks the workers, but not more often than every five seconds however often it is asked itself."""
+    """Ping the Celery workers, and cache the result for five seconds."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._asked_at = float("-inf")
-        self._answer = "not asked yet"
+        self._answer = "not checked yet"
 
     def __call__(self) -> str:
-        """Return whether any worker answers."""
+        """Return ``OK`` if any worker responds, otherwise the error message."""
         with self._lock:
             if time.monotonic() - self._asked_at > WORKER_ASKED_EVERY:
                 self._answer = self._ask()
@@ -82,25 +80,25 @@ class Worker:
 
     @staticmethod
     def _ask() -> str:
-        # Workers wait longer for a broker; whoever asks whether the portal is ready does not.
-        patience = {"socket_timeout": 1, "socket_connect_timeout": 1}
+        # Use shorter broker timeouts than the workers do, so the probe returns quickly.
+        timeouts = {"socket_timeout": 1, "socket_connect_timeout": 1}
         try:
-            with app.connection_for_write(transport_options=patience) as connection:
+            with app.connection_for_write(transport_options=timeouts) as connection:
                 replies = app.control.ping(
                     timeout=WORKER_MUST_ANSWER_WITHIN, limit=1, connection=connection
                 )
         except (RedisError, OperationalError, OSError):
-            log.warning("worker_not_asked", reason="the broker does not answer")
-            return "the broker does not answer"
-        return OK if replies else f"none answered within {WORKER_MUST_ANSWER_WITHIN:g} s"
+            log.warning("worker_not_asked", reason="the broker is not responding")
+            return "the broker is not responding"
+        return OK if replies else f"no worker responded within {WORKER_MUST_ANSWER_WITHIN:g} s"
 
 
 def sequencer() -> str:
-    """Return whether what is recorded gets its place in the audit log."""
+    """Check that the sequencer is appending recorded events to the audit log."""
     try:
         return sequencing()
     except DatabaseError:
-        return "the database does not answer"
+        return "the database is not responding"
 
 
 PARTS: dict[str, Callable[[], str]] = {

@@ -1,4 +1,4 @@
-"""Structured logs: one event a line, for people or as JSON; secrets are removed before they are written."""
+"""Structured logging: one event per line, as text or JSON, with secrets redacted."""
 
 import logging.config
 import re
@@ -20,7 +20,7 @@ REMOVED = "[removed]"
 def remove_secrets(
     _logger: Any, _method: str, event: MutableMapping[str, Any]
 ) -> MutableMapping[str, Any]:
-    """Replace what is named like a secret, and what looks like one in the text."""
+    """Redact values with a secret-like key, and text that matches a known secret format."""
     for key, value in event.items():
         if _SECRET_NAMES.search(key):
             event[key] = REMOVED
@@ -30,7 +30,7 @@ def remove_secrets(
 
 
 def configure_logging(*, as_json: bool, level: str) -> None:
-    """Route the standard library's and structlog's events through one chain to stderr."""
+    """Send standard library and structlog events to stderr through one processor chain."""
     chain: list[Any] = [
         structlog.contextvars.merge_contextvars,
         structlog.stdlib.add_log_level,
@@ -61,7 +61,7 @@ def configure_logging(*, as_json: bool, level: str) -> None:
             },
             "handlers": {"stderr": {"class": "logging.StreamHandler", "formatter": "line"}},
             "root": {"handlers": ["stderr"], "level": level},
-            # httpx tells every address that it calls, and a webhook's address may hold a secret.
+            # httpx logs every URL at INFO level, and webhook URLs can contain secrets.
             "loggers": {"httpx": {"level": "WARNING"}},
         }
     )

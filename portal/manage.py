@@ -1,4 +1,4 @@
-"""Django's command line: what `manage.py` of a checkout and `gatehouse manage` of the package call."""
+"""Django's command line, shared by ``manage.py`` and ``gatehouse manage``."""
 
 import os
 import sys
@@ -10,19 +10,19 @@ from audit.witness.command import run as run_witness
 
 
 def main(arguments: Sequence[str], *, called: str) -> None:
-    """Run one management command.
+    """Run a management command.
 
     Args:
-        arguments: the command and its own.
-        called: how people called it, for its help.
+        arguments: The command name and its arguments.
+        called: The program name to show in help output.
     """
     if "witness" in arguments[:1]:
-        # Runs where neither settings nor a database of the portal are.
+        # A witness runs without Gatehouse's settings or database.
         sys.exit(run_witness(list(arguments[1:]), f"{called} witness"))
-    # On a machine of one's own it finds the services that the launcher runs.
+    # The development settings connect to the services that the launcher started.
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "devkit.settings")
     if "migrate" in arguments[:1]:
-        # The schema belongs to the owner; web and workers may not change it.
+        # Only the owner role can change the schema; the application role cannot.
         os.environ.setdefault("GATEHOUSE_DB_ROLE", "owner")
     execute_from_command_line([called, *arguments])
 

@@ -1,4 +1,4 @@
-"""What every request passes through."""
+"""Core middleware: client address, sessions, security headers, body size and audit origin."""
 
 import ipaddress
 from collections.abc import Callable
@@ -9,9 +9,9 @@ import structlog
 from csp.constants import HEADER
 from csp.utils import build_policy
 from django.conf import settings
-from django.contrib.auth import middleware as of_accounts
-from django.contrib.messages import middleware as of_messages
-from django.contrib.sessions import middleware as of_sessions
+from django.contrib.auth import middleware as auth_middleware
+from django.contrib.messages import middleware as message_middleware
+from django.contrib.sessions import middleware as session_middleware
 from django.http import HttpRequest, HttpResponse
 from django.template import loader
 
@@ -23,29 +23,28 @@ from portal.api.parsers import MAX_BYTES
 from releases.parsers.bounded_read import size_in_words
 
 _ROUND_THE_FILE: Final = 1024 * 1024
-"""The other fields of a form with a file, and its boundaries."""
+"""Allowance for the other fields and boundaries of a multipart upload."""
 _READ_BY_THE_SERVER: Final = 64 * 1024
-"""Gunicorn itself reads so much of a body that nobody read (``_DRAIN_MAX_BYTES`` in its http/parser.py)."""
+"""Gunicorn drains this much of an unread body (``_DRAIN_MAX_BYTES`` in its http/parser.py)."""
 
 
 class ClientAddressMiddleware:
-    """Let ``REMOTE_ADDR`` be the caller's address, not that of our own proxy.
+    """Set ``REMOTE_ADDR`` to the client's address instead of the proxy's.
 
-    Limits on sign-ins, the log of requests and the audit log go by it. ``TRUSTED_PROXIES`` says how many
-    proxies of ours stand before the portal. Each appends the address that called it, so the caller is as
-    many from the right; what stands further left anybody may have written.
+    Sign-in rate limits, the request log and the audit log use this address. Each of the
+    ``TRUSTED_PROXIES`` appends its peer to ``X-Forwarded-For``, so the client is that many entries
+    from the right. Entries further left can be forged.
     """
 
     def __init__(self, get_response: Callable[[HttpRequest], HttpResponse]) -> None:
         self.get_response = get_response
 
     def __call__(self, request: HttpRequest) -> HttpResponse:
-        """Answer the request."""
         forwarded = request.headers.get("X-Forwarded-For", "").split(",")
         if 0 < settings.TRUSTED_PROXIES <= len(forwarded):
-            caller = forwarded[-settings.TRUSTED_PROXIES].strip()
-            if _is_address(caller):
-                request.META["REMOTE_ADDR"] = caller
+            client_ip = forwarded[-settings.TRUSTED_PROXIES].strip()
+            if _is_address(client_ip):
+                request.META["REMOTE_ADDR"] = client_ip
         return self.get_response(request)
 
 
@@ -58,46 +57,43 @@ def _is_address(text: str) -> bool:
 
 
 def bears_a_token(request: HttpRequest) -> bool:
-    """Return whether a machine calls the API: it has no session, and nobody need look for one."""
+    """Return whether this is an API request with a bearer token, which needs no session."""
     authorization = request.META.get("HTTP_AUTHORIZATION", "")
     return request.path.startswith("/api/") and authorization[:7].lower() == "bearer "
 
 
-class SessionMiddleware(of_sessions.SessionMiddleware):
-    """Django's, for whoever may have a session."""
+class SessionMiddleware(session_middleware.SessionMiddleware):
+    """Django's session middleware, skipped for token requests."""
 
     def __call__(self, request: HttpRequest) -> Any:
-        """Answer the request."""
         if bears_a_token(request):
             return self.get_response(request)
         return super().__call__(request)
 
 
-class AuthenticationMiddleware(of_accounts.AuthenticationMiddleware):
-    """Django's, for whoever may have a session."""
+class AuthenticationMiddleware(auth_middleware.AuthenticationMiddleware):
+    """Django's authentication middleware, skipped for token requests."""
 
     def __call__(self, request: HttpRequest) -> Any:
-        """Answer the request."""
         if bears_a_token(request):
             return self.get_response(request)
         return super().__call__(request)
 
 
-class MessageMiddleware(of_messages.MessageMiddleware):
-    """Django's, for whoever may have a session."""
+class MessageMiddleware(message_middleware.MessageMiddleware):
+    """Django's message middleware, skipped for token requests."""
 
     def __call__(self, request: HttpRequest) -> Any:
-        """Answer the request."""
         if bears_a_token(request):
             return self.get_response(request)
         return super().__call__(request)
 
 
 class ContentPolicyMiddleware:
-    """Say with every answer what a browser may do with it.
+    """Add default Content-Security-Policy and Cache-Control headers.
 
-    The content security policy is always the same: there are no nonces to make. What a view does not say
-    anything about is kept by nobody but the browser, and asked for again before it is shown.
+    The policy uses no nonces, so it is built once. Unless the view specifies otherwise, only the
+    browser may cache the response, and it must revalidate before reuse.
     """
 
     def __init__(self, get_response: Callable[[HttpRequest], HttpResponse]) -> None:
@@ -105,7 +101,6 @@ class ContentPolicyMiddleware:
         self._policy = build_policy()
 
     def __call__(self, request: HttpRequest) -> HttpResponse:
-        """Answer the request."""
         response = self.get_response(request)
         response.headers.setdefault(HEADER, self._policy)
         response.headers.setdefault("Cache-Control", "private, no-cache")
@@ -113,28 +108,27 @@ class ContentPolicyMiddleware:
 
 
 class BodySizeMiddleware:
-    """Refuse a body larger than any form or call takes, before anything of it is kept.
+    """Reject oversized request bodies before any data is stored.
 
-    A form's files would be written to the disk as they come, also those of somebody who may not send any. A
-    body whose length nobody says is empty to Django.
+    Otherwise Django would write uploads to disk as they arrive, even from unauthorized clients.
+    Django treats a body without Content-Length as empty.
 
-    Of a refused call the rest is read before the answer goes out: a client that is still sending, or that
-    sends its next call over the same connection, would see a reset.
+    The body of a rejected request is drained before responding. Otherwise a client that is still
+    sending, or that reuses the connection, would get a connection reset.
     """
 
     def __init__(self, get_response: Callable[[HttpRequest], HttpResponse]) -> None:
         self.get_response = get_response
 
     def __call__(self, request: HttpRequest) -> HttpResponse:
-        """Answer the request."""
-        said = request.META.get("CONTENT_LENGTH") or "0"
-        length = int(said) if said.isdecimal() else 0
+        content_length = request.META.get("CONTENT_LENGTH") or "0"
+        length = int(content_length) if content_length.isdecimal() else 0
         response = (
             _too_large(request, length) if length > _largest_body() else self.get_response(request)
         )
-        is_refused = response.status_code >= HTTPStatus.BAD_REQUEST
-        # Nobody else is listened to for so long.
-        if is_refused and length > _READ_BY_THE_SERVER and caller_of(request) is not None:
+        is_rejected = response.status_code >= HTTPStatus.BAD_REQUEST
+        # Drain large bodies only for authenticated clients.
+        if is_rejected and length > _READ_BY_THE_SERVER and caller_of(request) is not None:
             drain(request)
         return response
 
@@ -142,26 +136,27 @@ class BodySizeMiddleware:
 def _too_large(request: HttpRequest, length: int) -> HttpResponse:
     status = HTTPStatus.REQUEST_ENTITY_TOO_LARGE
     if request.path.startswith("/api/"):
-        largest = size_in_words(_largest_body())
-        sentence = f"The body has {size_in_words(length)}; no call takes more than {largest}."
-        return errors.response(status, "too_large", sentence)
+        limit = size_in_words(_largest_body())
+        message = (
+            f"The request body is {size_in_words(length)}, which exceeds the limit of {limit}."
+        )
+        return errors.response(status, "too_large", message)
     page = loader.render_to_string("413.html", {"largest": settings.EVIDENCE_MAX_BYTES})
     return HttpResponse(page, status=status)
 
 
 def _largest_body() -> int:
-    """Return the most bytes that any form or call takes."""
+    """Return the largest body size that any endpoint accepts, in bytes."""
     return max(int(settings.EVIDENCE_MAX_BYTES), MAX_BYTES) + _ROUND_THE_FILE
 
 
 class OriginMiddleware:
-    """Let the events recorded during a request say how it came in."""
+    """Attach the channel, request ID and client address to the request's audit events."""
 
     def __init__(self, get_response: Callable[[HttpRequest], HttpResponse]) -> None:
         self.get_response = get_response
 
     def __call__(self, request: HttpRequest) -> HttpResponse:
-        """Answer the request with its origin known."""
         request_id = structlog.contextvars.get_contextvars().get("request_id", "")
         channel = "api" if request.path.startswith("/api/") else "page"
         origin = Origin(channel, str(request_id), request.META.get("REMOTE_ADDR", ""))

@@ -1,13 +1,13 @@
-"""What the roof itself must remember."""
+"""Storage for idempotency keys."""
 
 from django.conf import settings
 from django.db import models
 
 
 class IdempotencyKey(models.Model):
-    """A POST that was answered under a key that its caller chose, committed with what it changed.
+    """The stored response to a POST, committed in the same transaction as its changes.
 
-    Older versions also wrote refusals, and rows without a status before they had an answer: neither counts.
+    Older versions also stored error responses and rows without a status. Both are ignored.
     """
 
     account = models.ForeignKey(settings.AUTH_USER_MODEL, models.CASCADE, related_name="+")
@@ -26,7 +26,9 @@ class IdempotencyKey(models.Model):
                 fields=["account", "key"], name="idempotency_key_once_per_account"
             ),
         ]
-        indexes = [models.Index(fields=["claimed_at"], name="idempotency_keys_by_age")]  # the sweep
+        indexes = [
+            models.Index(fields=["claimed_at"], name="idempotency_keys_by_age")
+        ]  # For the periodic cleanup.
 
     def __str__(self) -> str:
         return self.key

@@ -1,4 +1,4 @@
-"""The portal's own pages: inbox, search, a project at a glance, a change request, health."""
+"""URLs of pages that span apps: inbox, search, project overview, change requests and health."""
 
 from django.urls import URLPattern, URLResolver, path, register_converter
 

@@ -1,8 +1,8 @@
-"""``python -m portal.sandbox_cluster``: the name that 0.1.0 documented for ``devkit.sandbox_cluster``."""
+"""Alias for ``devkit.sandbox_cluster``, kept because version 0.1.0 documented this module."""
 
 import sys
 
 if __name__ == "__main__":
-    from devkit.sandbox_cluster.__main__ import main  # the production image has no devkit
+    from devkit.sandbox_cluster.__main__ import main  # Not in the production image.
 
     sys.exit(main())

@@ -1,4 +1,4 @@
-"""Sign-in through django-allauth. Accounts are made by administrators, never by whoever comes by."""
+"""The django-allauth adapter. Only administrators can create accounts."""
 
 from typing import Any
 
@@ -18,38 +18,38 @@ from catalog.models import User
 
 
 class ClosedAccountAdapter(DefaultAccountAdapter):  # type: ignore[misc]  # allauth has no types
-    """No sign-up; who came, went and tried is in the audit log."""
+    """Disable sign-up, and record sign-ins, sign-outs and failed attempts in the audit log."""
 
     def is_open_for_signup(self, request: HttpRequest) -> bool:
-        """Return False: people are invited."""
         return False
 
     def login(self, request: HttpRequest, user: User) -> None:
-        """Sign in. Recorded first: nobody is signed in whose sign-in could not be written down."""
+        """Record the sign-in first, so that it fails if it cannot be audited."""
         record_sign_in(user, time_zone=request.COOKIES.get(zones.COOKIE, ""))
         super().login(request, user)
 
     def logout(self, request: HttpRequest) -> None:
-        """Sign out."""
         if isinstance(request.user, User):
             record_sign_out(request.user)
         super().logout(request)
 
     def authentication_failed(self, request: HttpRequest, **credentials: Any) -> None:
-        """Write down the name that was tried; never the password."""
-        tried = credentials.get("username") or credentials.get("email") or ""
-        record_failed_sign_in(str(tried))
+        """Record the attempted username, but never the password."""
+        username = credentials.get("username") or credentials.get("email") or ""
+        record_failed_sign_in(str(username))
 
     def get_password_change_redirect_url(self, request: HttpRequest) -> str:
-        """Go on to the work: at the first sign-in the password was only in its way."""
+        """Redirect to the inbox, since a password change is usually part of the first sign-in."""
         return reverse("portal:inbox")
 
     def clean_password(self, password: str, user: User | None = None) -> str:
         """Reject the temporary password as its own replacement: someone else knows it."""
         if user is not None and user.password_is_given and user.check_password(password):
-            raise ValidationError("Choose a password that differs from the temporary one.")
+            raise ValidationError(
+                "Choose a password that is different from your temporary password."
+            )
         return str(super().clean_password(password, user))
 
     def set_password(self, user: User, password: str) -> None:
-        """Set the password that somebody chose for themselves."""
+        """Set the user's new password through the audited action."""
         set_password(user, password=password, by=user)

@@ -1,4 +1,4 @@
-"""Somebody's session ends while they type or watch: nothing of it may look like success."""
+"""Handle requests from expired sessions so that they never appear to succeed."""
 
 from collections.abc import Callable
 from http import HTTPStatus
@@ -9,23 +9,22 @@ from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.urls import reverse
 
 UNSENT: Final = "unsent"
-"""Tells the sign-in page that something was sent and not taken in."""
+"""A query parameter that tells the sign-in page that a submitted form was not saved."""
 
 
 class SignedOutMiddleware:
-    """Say with the way to the sign-in what became of the request that led there."""
+    """Return 401 to htmx requests, and flag lost POSTs, when redirecting to the sign-in page."""
 
     def __init__(self, get_response: Callable[[HttpRequest], HttpResponse]) -> None:
         self.get_response = get_response
 
     def __call__(self, request: HttpRequest) -> HttpResponse:
-        """Answer the request."""
         response = self.get_response(request)
         if not _leads_to_sign_in(response) or request.user.is_authenticated:
             return response
         if request.headers.get("HX-Request"):
-            # A part of a page would be replaced by the sign-in.
-            return HttpResponse("Your session has ended.", status=HTTPStatus.UNAUTHORIZED)
+            # Otherwise htmx would swap the sign-in page into the current page.
+            return HttpResponse("Your session has expired.", status=HTTPStatus.UNAUTHORIZED)
         if request.method == "POST":
             response["Location"] = f"{response['Location']}&{UNSENT}=1"
         return response
@@ -34,5 +33,5 @@ class SignedOutMiddleware:
 def _leads_to_sign_in(response: HttpResponse) -> bool:
     if not isinstance(response, HttpResponseRedirect):
         return False
-    to = urlsplit(response.url)
-    return to.path == reverse("account_login") and "next=" in to.query
+    location = urlsplit(response.url)
+    return location.path == reverse("account_login") and "next=" in location.query

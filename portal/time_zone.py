@@ -1,4 +1,4 @@
-"""Pages are read and written in the reader's time zone; the API, exports and workers stay with UTC."""
+"""Use the user's time zone on pages. The API, exports and workers always use UTC."""
 
 from collections.abc import Callable
 from datetime import tzinfo
@@ -13,17 +13,16 @@ from catalog.zones import COOKIE, zone_named
 
 UNIVERSAL: Final = ZoneInfo("UTC")
 _NO_PAGES: Final = ("/api/", "/livez", "/readyz", "/metrics")
-"""Addresses that nobody reads at a desk; the health checks must not ask the database who comes."""
+"""Paths that are not pages. Health probes must not query the database for the user."""
 
 
 class TimeZoneMiddleware:
-    """Let every time on a page, and every time typed into it, be of the reader's zone."""
+    """Display and parse times in the user's time zone."""
 
     def __init__(self, get_response: Callable[[HttpRequest], HttpResponse]) -> None:
         self.get_response = get_response
 
     def __call__(self, request: HttpRequest) -> HttpResponse:
-        """Answer the request."""
         if request.path.startswith(_NO_PAGES):
             return self.get_response(request)
         with timezone.override(zone_of(request)):
@@ -31,7 +30,7 @@ class TimeZoneMiddleware:
 
 
 def zone_of(request: HttpRequest) -> tzinfo:
-    """Return the zone that the person chose, else that of their browser, else UTC."""
+    """Return the user's chosen time zone, falling back to the browser's and then UTC."""
     user = request.user
     chosen = user.time_zone if isinstance(user, User) else ""
     return zone_named(chosen) or zone_named(request.COOKIES.get(COOKIE, "")) or UNIVERSAL

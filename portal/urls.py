@@ -1,9 +1,9 @@
-"""Every address of the portal: pages at the root, the REST API under /api/v1/."""
+"""The root URL configuration: pages at the root, the REST API under /api/v1/."""
 
 from allauth.account import views as account
 from django.urls import include, path
 
-# Addresses are tried in this order, and what pipelines poll is tried first.
+# Patterns are matched in order, so the routes that pipelines poll come first.
 api_v1 = [
     path("", include("releases.api.urls")),
     path("", include("portal.api.urls")),
@@ -19,13 +19,13 @@ api_v1 = [
     path("", include("integrations.forges.api.urls")),
 ]
 
-# These pages of allauth and no others. The rest would let people change their own addresses, past the
-# actions and the log; commits are matched with people by these, and nobody signs what they wrote.
+# Expose only these allauth views. The others would let users change their email addresses without
+# an audit event. Separation of duties relies on those addresses to match commit authors to users.
 accounts = [
     path("login/", account.login, name="account_login"),
     path("logout/", account.logout, name="account_logout"),
     path("inactive/", account.account_inactive, name="account_inactive"),
-    path("signup/", account.signup, name="account_signup"),  # says that there is none
+    path("signup/", account.signup, name="account_signup"),  # Shows that sign-up is closed.
     path("password/change/", account.password_change, name="account_change_password"),
 ]
 

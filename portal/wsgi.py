@@ -10,10 +10,10 @@ os.environ.setdefault("DJANGO_SETTINGS_MODULE", "portal.settings.production")
 
 application = get_wsgi_application()
 
-# Django loads views at the first request. With `--preload` they are loaded once, before the workers are
-# forked: nobody waits for it, and the workers share the memory.
+# Django imports views on the first request. With `--preload`, importing them here happens once
+# before forking, so no request waits and the workers share the memory.
 _ = get_resolver().url_patterns
-# What is loaded by now stays: a full collection that walks all of it stops every thread for 100 ms, and
-# would copy the shared pages.
+# Freeze the loaded objects. A full collection over them would pause all threads for 100 ms and copy
+# the shared memory pages.
 gc.collect()
 gc.freeze()

@@ -1,4 +1,4 @@
-"""The kept answers of idempotent POSTs: begin, find, keep, replay, forget."""
+"""Store, look up, replay and expire the responses to idempotent POST requests."""
 
 from dataclasses import dataclass
 from datetime import timedelta
@@ -15,8 +15,8 @@ from portal.models import IdempotencyKey
 KEPT_FOR: Final = timedelta(hours=24)
 KEPT_HEADERS: Final = ("Content-Type", "Location", "ETag", "Retry-After")
 
-# Whoever holds the lock answers the call. It goes with the transaction, also when the process is killed; a
-# machine that falls silent is given up by PostgreSQL after the timeout.
+# The lock holder processes the request. The lock is released with the transaction, even if the
+# process is killed. If the host stops responding, PostgreSQL ends the session after the timeout.
 _BEGIN: Final = """
 SELECT set_config('idle_in_transaction_session_timeout', '60s', true),
     pg_try_advisory_xact_lock(hashtextextended(%(key)s, %(account)s))
@@ -25,7 +25,7 @@ SELECT set_config('idle_in_transaction_session_timeout', '60s', true),
 
 @dataclass(frozen=True)
 class Call:
-    """A POST as its key sees it."""
+    """The parts of a POST that identify it for idempotency."""
 
     account_id: int
     key: str
@@ -34,7 +34,7 @@ class Call:
 
 
 def begin(call: Call) -> bool:
-    """Return whether nobody else is answering the call; then it is ours until the transaction ends."""
+    """Try to lock the key until the transaction ends. Return False if another request has it."""
     with connection.cursor() as cursor:
         cursor.execute(_BEGIN, {"key": call.key, "account": call.account_id})
         row: tuple[str, bool] = cursor.fetchone()
@@ -42,7 +42,7 @@ def begin(call: Call) -> bool:
 
 
 def found(call: Call) -> IdempotencyKey | None:
-    """Return what was done under the call's key; a refusal did nothing."""
+    """Return the unexpired successful response stored under the key, if any."""
     return IdempotencyKey.objects.filter(
         account_id=call.account_id,
         key=call.key,
@@ -52,16 +52,17 @@ def found(call: Call) -> IdempotencyKey | None:
 
 
 def is_of(row: IdempotencyKey, call: Call) -> bool:
-    """Return whether the row stands for the same call with the same body."""
+    """Return whether the stored response belongs to the same path and body."""
     return (row.path, row.body_sha256) == (call.path, call.body_sha256)
 
 
 def keep(call: Call, response: HttpResponse) -> None:
-    """Keep the answer, in the transaction of what it tells of.
+    """Store the response in the same transaction as the changes it reports.
 
-    A view whose answer holds a secret sets ``kept_instead`` on it: the document to keep in its place.
+    If a response contains a secret, the view sets ``kept_instead`` to the document to store in its
+    place.
     """
-    instead: Any = getattr(response, "kept_instead", None)
+    replacement: Any = getattr(response, "kept_instead", None)
     row = IdempotencyKey(
         account_id=call.account_id,
         key=call.key,
@@ -71,7 +72,7 @@ def keep(call: Call, response: HttpResponse) -> None:
         claimed_at=timezone.now(),
         status=response.status_code,
         headers={name: response[name] for name in KEPT_HEADERS if name in response},
-        body=response.content if instead is None else orjson.dumps(instead),
+        body=response.content if replacement is None else orjson.dumps(replacement),
     )
     IdempotencyKey.objects.bulk_create(
         [row],
@@ -82,7 +83,7 @@ def keep(call: Call, response: HttpResponse) -> None:
 
 
 def replay(row: IdempotencyKey) -> HttpResponse:
-    """Return the kept answer."""
+    """Rebuild the stored response."""
     response = HttpResponse(bytes(row.body), status=row.status)
     for name, value in row.headers.items():
         response[name] = value
@@ -91,6 +92,6 @@ def replay(row: IdempotencyKey) -> HttpResponse:
 
 
 def forget() -> int:
-    """Delete the keys that are older than 24 hours; return how many."""
+    """Delete keys older than 24 hours and return how many were deleted."""
     deleted, _ = IdempotencyKey.objects.filter(claimed_at__lt=timezone.now() - KEPT_FOR).delete()
     return deleted

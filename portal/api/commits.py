@@ -1,4 +1,4 @@
-"""The commits between what runs and what would run."""
+"""API endpoint for the commits between the deployed versions and a requested release."""
 
 from dataclasses import asdict
 from typing import Any
@@ -14,7 +14,7 @@ from portal.change_requests.story import Story
 
 
 class CommitSerializer(serializers.Serializer[Any]):
-    """A commit, and the artifacts that bring it."""
+    """A commit and the artifacts that include it."""
 
     id = serializers.CharField()
     title = serializers.CharField()
@@ -25,27 +25,31 @@ class CommitSerializer(serializers.Serializer[Any]):
 class ReferenceSerializer(serializers.Serializer[Any]):
     """A pull request or a ticket."""
 
-    name = serializers.CharField(help_text="As people quote it, such as #12.")
+    name = serializers.CharField(help_text="The display reference, such as #12.")
     title = serializers.CharField()
     url = serializers.CharField()
     kind = serializers.CharField()
 
 
 class CommitsSerializer(serializers.Serializer[Any]):
-    """What a release brings to the environment, and what it takes back."""
+    """The commits that a release adds to and removes from the environment."""
 
     new = CommitSerializer(many=True)
     taken_back = CommitSerializer(many=True)
     merged = ReferenceSerializer(
-        many=True, help_text="Pull requests by which they arrived, as far as a forge told."
+        many=True,
+        help_text="The pull requests that merged the commits, as reported by the Git provider.",
     )
-    tickets = ReferenceSerializer(many=True, help_text="What these name.")
+    tickets = ReferenceSerializer(
+        many=True, help_text="The tickets that the pull requests reference."
+    )
     unlisted = serializers.ListField(
         child=serializers.CharField(),
-        help_text="Artifacts of which CI has not told all commits in between.",
+        help_text="Artifacts for which CI did not report all commits.",
     )
     notes = serializers.ListField(
-        child=serializers.CharField(), help_text="What a forge could not tell, in sentences."
+        child=serializers.CharField(),
+        help_text="Messages about information that the Git provider could not supply.",
     )
 
 
@@ -54,13 +58,13 @@ class ChangeRequestCommitsView(Endpoint):
 
     @call(
         "change requests",
-        "List the commits that a change request brings",
+        "List the commits of a change request",
         name="change_request_commits",
         answer=CommitsSerializer,
     )
     def get(self, request: Request, number: int) -> Response:
-        """Against what runs there; after the deployment, against what ran before it."""
-        story = Story.of(number, self.caller)
-        if story is None:
-            raise NotFound(f"There is no change request CR-{number}.")
-        return Response(asdict(story.commits))
+        """Compares with the deployed versions or, after deployment, with the previous ones."""
+        detail = Story.of(number, self.caller)
+        if detail is None:
+            raise NotFound(f"Change request CR-{number} was not found.")
+        return Response(asdict(detail.commits))

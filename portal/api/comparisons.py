@@ -1,4 +1,4 @@
-"""Champion against challenger for a change request."""
+"""API endpoint for a change request's champion and challenger comparisons."""
 
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -14,18 +14,18 @@ from releases.api.comparisons import ComparisonSerializer, comparison_document
 class ChangeRequestComparisonsView(Endpoint):
     """``change-requests/{number}/comparisons/``."""
 
-    pagination_class = None  # as many as the release has models
+    pagination_class = None  # Bounded by the number of models in the release.
 
     @call(
         "change requests",
-        "Compare the models of a change request with what serves",
+        "Compare a change request's models with their champions",
         name="change_request_comparisons",
         answer=ComparisonSerializer(many=True),
     )
     def get(self, request: Request, number: int) -> Response:
-        """One comparison per model in the release; after the deployment, with what served before it."""
-        story = Story.of(number, self.caller)
-        if story is None:
-            raise NotFound(f"There is no change request CR-{number}.")
-        name = story.change_request.environment.name
-        return Response([comparison_document(each, name) for each in compared(story)])
+        """Returns one comparison per model. After deployment, compares with the previous champion."""
+        detail = Story.of(number, self.caller)
+        if detail is None:
+            raise NotFound(f"Change request CR-{number} was not found.")
+        name = detail.change_request.environment.name
+        return Response([comparison_document(comparison, name) for comparison in compared(detail)])

@@ -1,7 +1,7 @@
-"""One table: which error is which status. One shape: RFC 9457 problem details.
+"""Map exceptions to HTTP statuses and RFC 9457 problem details.
 
-Malformed input and a field that holds what it cannot hold are both 400; 422 is only said of an
-idempotency key that was used for something else.
+Malformed input and invalid field values both return 400. Status 422 is used only for a reused
+idempotency key.
 """
 
 import errno
@@ -41,7 +41,7 @@ STATUS_OF: dict[type[catalog.DomainError], HTTPStatus] = {
     releases.EvidenceNotKept: HTTPStatus.INSUFFICIENT_STORAGE,
     releases.EvidenceLost: HTTPStatus.GONE,
 }
-"""An error that is not here has the status of its nearest base class that is."""
+"""An unlisted error gets the status of its nearest listed base class."""
 
 CODE_OF: dict[int, str] = {
     HTTPStatus.BAD_REQUEST: "malformed",
@@ -60,26 +60,26 @@ CODE_OF: dict[int, str] = {
     HTTPStatus.INSUFFICIENT_STORAGE: "no_room",
 }
 
-NOT_FOUND = "There is no such thing here, or you may not see it."
-INTERNAL = "Something went wrong on our side. The request's id is in the server's log."
+NOT_FOUND = "The resource does not exist, or you do not have access to it."
+INTERNAL = "An internal server error occurred. The request ID is in the server log."
 NO_DATABASE = (
-    "The database did not answer in time. Whether this call was carried out, nobody can tell: ask for "
-    "what it should have changed, then repeat it."
+    "The database did not respond in time, so the request may or may not have been applied. "
+    "Check the current state before retrying."
 )
-NO_ROOM = "The server has no room to take this body. Nothing was changed; repeat the call later."
+NO_ROOM = "The server has no disk space for the request body. Nothing was changed. Try again later."
 _NO_ROOM: frozenset[int] = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EROFS})
 
 
 def status_of(error: type[catalog.DomainError]) -> HTTPStatus:
-    """Return the status of a kind of domain error.
+    """Return the HTTP status for a domain error class.
 
     Raises:
-        LookupError: the table has no entry for it or a base class of it.
+        LookupError: Neither the class nor any of its bases is listed.
     """
     for ancestor in error.__mro__:
         if ancestor in STATUS_OF:
             return STATUS_OF[ancestor]
-    raise LookupError(f"portal.api.errors.STATUS_OF has no status for {error.__name__}.")
+    raise LookupError(f"No HTTP status is defined for {error.__name__} in portal.api.errors.")
 
 
 def document(
@@ -90,7 +90,7 @@ def document(
     fields: Mapping[str, list[str]] | None = None,
     extra: Mapping[str, object] | None = None,
 ) -> dict[str, Any]:
-    """Return the problem document; ``fields`` becomes ``errors``, ``extra`` its further members."""
+    """Build a problem document. ``fields`` becomes ``errors``; ``extra`` adds top-level fields."""
     problem: dict[str, Any] = {
         "type": f"{settings.PUBLIC_URL}/api/v1/docs/#problem-{code}",
         "title": code.replace("_", " ").capitalize(),
@@ -104,17 +104,17 @@ def document(
 
 
 def response(status: int, code: str, detail: str, **members: Any) -> HttpResponse:
-    """Return the problem as a plain Django response, for what happens outside a DRF view."""
+    """Build a problem response for use outside DRF views."""
     return response_of(document(status, code, detail, **members))
 
 
 def response_of(problem: Mapping[str, Any]) -> HttpResponse:
-    """Return the problem document as a plain Django response."""
+    """Wrap a problem document in a Django response."""
     return HttpResponse(dumps(problem), status=problem["status"], content_type=CONTENT_TYPE)
 
 
 def exception_handler(error: Exception, _context: Mapping[str, Any]) -> Response | None:
-    """Turn what a view raised into a problem; None lets Django log it and answer 500."""
+    """Convert a view's exception to a problem. Return None to let Django log it and send a 500."""
     if isinstance(error, Http404):
         error = drf.NotFound(NOT_FOUND)
     elif isinstance(error, PermissionDenied):
@@ -132,22 +132,22 @@ def exception_handler(error: Exception, _context: Mapping[str, Any]) -> Response
         return Response(problem, status=HTTPStatus.BAD_REQUEST, content_type=CONTENT_TYPE)
     if isinstance(error, drf.APIException):
         return _of_framework(error)
-    failed = of_failure(error)
-    return Response(failed, status=failed["status"], content_type=CONTENT_TYPE) if failed else None
+    outage = of_failure(error)
+    return Response(outage, status=outage["status"], content_type=CONTENT_TYPE) if outage else None
 
 
 def of_failure(error: Exception) -> dict[str, Any] | None:
-    """Return the problem of what the portal stands on; None for what is nobody's but our own mistake."""
+    """Return the problem for a database or disk failure, or None for any other exception."""
     if isinstance(error, RestoredFromBackup):
-        status, sentence = HTTPStatus.SERVICE_UNAVAILABLE, str(error)
+        status, message = HTTPStatus.SERVICE_UNAVAILABLE, str(error)
     elif isinstance(error, OperationalError | InterfaceError):
-        status, sentence = HTTPStatus.SERVICE_UNAVAILABLE, NO_DATABASE
+        status, message = HTTPStatus.SERVICE_UNAVAILABLE, NO_DATABASE
     elif isinstance(error, OSError) and error.errno in _NO_ROOM:
-        status, sentence = HTTPStatus.INSUFFICIENT_STORAGE, NO_ROOM
+        status, message = HTTPStatus.INSUFFICIENT_STORAGE, NO_ROOM
     else:
         return None
     log.error("unavailable", exc_info=error)
-    return document(status, CODE_OF[status], sentence)
+    return document(status, CODE_OF[status], message)
 
 
 def _of_framework(error: drf.APIException) -> Response:
@@ -168,16 +168,16 @@ def _of_framework(error: drf.APIException) -> Response:
 
 
 def _sentences(detail: Any, path: str = "") -> Iterator[tuple[str, list[str]]]:
-    """Flatten DRF's nested errors to ``("source.authors[0].email", [sentence])``."""
+    """Flatten DRF's nested errors to ``("source.authors[0].email", [message])``."""
     if isinstance(detail, Mapping):
-        for name, inner in detail.items():
-            yield from _sentences(inner, _joined(path, name))
-    elif isinstance(detail, list) and any(isinstance(inner, Mapping | list) for inner in detail):
-        for index, inner in enumerate(detail):
-            if inner:
-                yield from _sentences(inner, f"{path}[{index}]")
+        for name, child in detail.items():
+            yield from _sentences(child, _joined(path, name))
+    elif isinstance(detail, list) and any(isinstance(child, Mapping | list) for child in detail):
+        for index, child in enumerate(detail):
+            if child:
+                yield from _sentences(child, f"{path}[{index}]")
     elif isinstance(detail, list):
-        yield path or "body", [str(sentence) for sentence in detail]
+        yield path or "body", [str(message) for message in detail]
     else:
         yield path or "body", [str(detail)]
 
@@ -192,6 +192,6 @@ def _joined(path: str, name: object) -> str:
 
 def _summary(fields: Mapping[str, list[str]]) -> str:
     if len(fields) == 1:
-        field, sentences = next(iter(fields.items()))
-        return f"{field}: {sentences[0]}"
-    return f"{len(fields)} fields hold something they cannot hold: {', '.join(fields)}."
+        field, messages = next(iter(fields.items()))
+        return f"{field}: {messages[0]}"
+    return f"{len(fields)} fields are invalid: {', '.join(fields)}."

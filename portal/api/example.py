@@ -1,4 +1,4 @@
-"""An example of a value, made from its OpenAPI schema."""
+"""Generate example values and type descriptions from OpenAPI schemas."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -9,14 +9,14 @@ _BY_FORMAT: Final = {
     "email": "mary@example.org",
     "uri": "https://example.org/",
     "uuid": "00000000-0000-4000-8000-000000000000",
-    "binary": "(the file)",
+    "binary": "(file content)",
 }
 _BY_TYPE: Final[dict[str, Any]] = {"integer": 1, "number": 1.5, "boolean": True, "string": "text"}
 _DEEPEST: Final = 6
 
 
 def resolved(schema: Mapping[str, Any], components: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Return the schema that stands behind references and wrappers."""
+    """Follow ``$ref``, and take the first alternative of ``allOf``, ``oneOf`` or ``anyOf``."""
     while True:
         if "$ref" in schema:
             schema = components[schema["$ref"].rpartition("/")[2]]
@@ -27,7 +27,7 @@ def resolved(schema: Mapping[str, Any], components: Mapping[str, Any]) -> Mappin
 
 
 def example_of(schema: Mapping[str, Any], components: Mapping[str, Any], depth: int = 0) -> Any:
-    """Return a value that the schema allows, the schema's own example if it has one."""
+    """Return the schema's own example, or generate one."""
     schema = resolved(schema, components)
     for key in ("example", "default"):
         if key in schema:
@@ -48,30 +48,30 @@ def _object(schema: Mapping[str, Any], components: Mapping[str, Any], depth: int
     if depth > _DEEPEST:
         return {}
     return {
-        name: example_of(inner, components, depth + 1)
-        for name, inner in schema.get("properties", {}).items()
+        name: example_of(property_schema, components, depth + 1)
+        for name, property_schema in schema.get("properties", {}).items()
     }
 
 
 def _kind(schema: Mapping[str, Any]) -> str:
     kind = schema.get("type", "object" if "properties" in schema else "")
     if isinstance(kind, list):
-        return next(str(word) for word in kind if word != "null")
+        return next(str(name) for name in kind if name != "null")
     return str(kind)
 
 
 def type_of(schema: Mapping[str, Any], components: Mapping[str, Any]) -> str:
-    """Return in few words what the schema allows, for the reference page."""
+    """Return a short type description for the API reference page."""
     schema = resolved(schema, components)
     if schema.get("enum"):
-        return " · ".join(str(word) for word in schema["enum"] if word not in {None, ""})
+        return " · ".join(str(value) for value in schema["enum"] if value not in {None, ""})
     kind = _kind(schema) or "any"
     if kind == "array":
         return f"list of {type_of(schema.get('items', {}), components)}"
-    shape = schema.get("format") or kind
+    type_name = schema.get("format") or kind
     limits = [
-        f"{word} {schema[key]}"
-        for key, word in (("maxLength", "at most"), ("minimum", "from"), ("maximum", "to"))
+        f"{label} {schema[key]}"
+        for key, label in (("maxLength", "at most"), ("minimum", "from"), ("maximum", "to"))
         if key in schema and abs(schema[key]) < 2**31
     ]
-    return " ".join([shape, *limits])
+    return " ".join([type_name, *limits])

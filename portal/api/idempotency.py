@@ -1,8 +1,8 @@
-"""``Idempotency-Key``: a POST repeated with its key is answered again, and done once.
+"""``Idempotency-Key`` support: a repeated POST runs once and gets the same response.
 
-A middleware, since what it promises holds for every POST. The transactions of the view and the row with its
-answer are one: whenever the process dies, either both are there or neither. A refusal did nothing and is not
-kept.
+This is middleware so that it covers every POST. The view's changes and the stored response share
+one transaction, so a crash leaves both or neither. Error responses change nothing and are not
+stored.
 """
 
 import re
@@ -24,28 +24,28 @@ FAILURES: Final = (OperationalError, InterfaceError, OSError)
 
 
 class IdempotencyMiddleware:
-    """Stands before every POST under /api/."""
+    """Handle the ``Idempotency-Key`` header on POST requests under /api/."""
 
     def __init__(self, get_response: Callable[[HttpRequest], HttpResponse]) -> None:
         self.get_response = get_response
 
     def __call__(self, request: HttpRequest) -> HttpResponse:
-        """Answer the request, or say again what was answered before."""
+        """Process the request, or replay its stored response."""
         key = request.headers.get(HEADER)
         if key is None or request.method != "POST" or not request.path.startswith("/api/"):
             return self.get_response(request)
         if not KEY.fullmatch(key):
-            sentence = f"{HEADER} must be 1 to 255 visible ASCII characters."
-            return errors.response(400, "invalid", sentence, fields={HEADER: [sentence]})
+            message = f"{HEADER} must be 1 to 255 visible ASCII characters."
+            return errors.response(400, "invalid", message, fields={HEADER: [message]})
         try:
             account = caller_of(request)
             if account is None:
-                return self.get_response(request)  # which refuses it
+                return self.get_response(request)  # The view rejects it.
             return self._once(request, key, account)
-        except FAILURES as error:  # of this middleware: those of a view are answered already
-            if (failed := errors.of_failure(error)) is None:
+        except FAILURES as error:  # Views handle their own failures.
+            if (problem := errors.of_failure(error)) is None:
                 raise
-            return errors.response_of(failed)
+            return errors.response_of(problem)
 
     def _once(self, request: HttpRequest, key: str, account: User) -> HttpResponse:
         with spool.read_once(request) as digest:
@@ -63,21 +63,22 @@ class IdempotencyMiddleware:
         return response
 
 
-def in_one_transaction(work: Callable[[], HttpResponse]) -> HttpResponse:
-    """Let the transactions of a view be one, which a failure of ours undoes.
+def in_one_transaction(handler: Callable[[], HttpResponse]) -> HttpResponse:
+    """Run the view's transactions as one, and roll it back on a server error.
 
-    Without autocommit Django takes the outermost atomic blocks for savepoints, durable ones too.
+    With autocommit off, Django turns the outermost atomic blocks into savepoints, including durable
+    ones.
     """
-    if connection.in_atomic_block:  # a test's, which undoes everything
-        return work()
+    if connection.in_atomic_block:  # Inside a test transaction.
+        return handler()
     try:
         transaction.set_autocommit(False)
-        response = work()
+        response = handler()
         if response.status_code < HTTPStatus.INTERNAL_SERVER_ERROR and not _is_broken():
             transaction.commit()
-            transaction.set_autocommit(True)  # sends what waited for the commit
+            transaction.set_autocommit(True)  # Runs the on_commit callbacks.
             return response
-    except BaseException:  # also when told to stop: nothing half-done waits for the next call
+    except BaseException:  # Includes shutdown, so no partial work reaches the next request.
         _give_up()
         raise
     _give_up()
@@ -85,24 +86,24 @@ def in_one_transaction(work: Callable[[], HttpResponse]) -> HttpResponse:
 
 
 def _is_broken() -> bool:
-    """Return whether the database failed in the midst of it; Django leaves its block open then."""
+    """Return whether a database error occurred, in which case Django leaves the block open."""
     return connection.needs_rollback or connection.in_atomic_block
 
 
 def _give_up() -> None:
-    """Close the connection, which undoes the transaction. The next query opens another one."""
+    """Roll back by closing the connection. The next query opens a new one."""
     connection.in_atomic_block = connection.closed_in_transaction = False
     connection.close()
 
 
 def caller_of(request: HttpRequest) -> User | None:
-    """Return who calls, by a token or a session; None leaves the refusal to the view."""
+    """Return the user identified by token or session, or None if authentication fails."""
     try:
-        found = TokenAuthentication().authenticate(request)
+        credentials = TokenAuthentication().authenticate(request)
     except APIException:
         return None
-    if found is not None:
-        return found[0]
+    if credentials is not None:
+        return credentials[0]
     user = getattr(request, "user", None)
     return user if isinstance(user, User) and user.is_active else None
 
@@ -111,15 +112,15 @@ def _reused() -> HttpResponse:
     return errors.response(
         HTTPStatus.UNPROCESSABLE_ENTITY,
         "idempotency_key_reused",
-        f"This {HEADER} was used for another call or another body; a new call needs a new key.",
+        f"This {HEADER} was already used with a different path or body. Use a new key for each new request.",
     )
 
 
 def _busy() -> HttpResponse:
-    busy = errors.response(
+    response = errors.response(
         HTTPStatus.CONFLICT,
         "still_in_progress",
-        "The first request with this key is still being answered; ask again in a second.",
+        "A request with this key is still in progress. Retry in one second.",
     )
-    busy["Retry-After"] = "1"
-    return busy
+    response["Retry-After"] = "1"
+    return response

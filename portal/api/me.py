@@ -1,4 +1,4 @@
-"""Who am I, and what may this token do."""
+"""API endpoint for the current account and its token."""
 
 from typing import Any
 
@@ -13,7 +13,7 @@ from catalog.permissions import PortalPermission
 
 
 class TokenInUse(serializers.Serializer[Any]):
-    """The token of this very call."""
+    """The API token used for this request."""
 
     prefix = serializers.CharField()
     name = serializers.CharField()
@@ -22,7 +22,7 @@ class TokenInUse(serializers.Serializer[Any]):
 
 
 class Me(serializers.Serializer[Any]):
-    """The caller."""
+    """The authenticated account."""
 
     username = serializers.CharField()
     name = serializers.CharField()
@@ -34,9 +34,9 @@ class Me(serializers.Serializer[Any]):
 class MeView(Endpoint):
     """``GET /api/v1/me/``."""
 
-    @call("me", "Who calls, and what the token opens", name="me", answer=Me)
+    @call("me", "Get the current account and token", name="me", answer=Me)
     def get(self, request: Request) -> Response:
-        """Answer for the account behind the token or the session."""
+        """Returns the account that the token or session belongs to."""
         granted = [str(name) for name in PortalPermission if self.caller.has_perm(name.value)]
         return Response(
             {

@@ -1,4 +1,4 @@
-"""What OPTIONS answers: an address's name, and the formats that it speaks."""
+"""Metadata for OPTIONS responses: the endpoint's name and media types."""
 
 from typing import Any
 
@@ -7,8 +7,8 @@ from rest_framework.request import Request
 
 
 class Metadata(SimpleMetadata):
-    """Without fields: they stand in the schema, and reading them here would carry out half a call."""
+    """Omit field metadata: it is in the schema, and computing it would run part of the view."""
 
     def determine_actions(self, request: Request, view: Any) -> dict[str, Any]:
-        """Return nothing, so that the answer has no member for it."""
+        """Return no actions, so that the response omits the field."""
         return {}

@@ -1,4 +1,4 @@
-"""Under /api/ every refusal is a problem document, also what Django refuses before a view is found."""
+"""Return problem details for all errors under /api/, including those raised before a view runs."""
 
 from collections.abc import Callable
 from http import HTTPStatus
@@ -9,25 +9,24 @@ from django.http import HttpRequest, HttpResponse
 from portal.api import errors
 
 _SENTENCES: Final[dict[int, str]] = {
-    HTTPStatus.BAD_REQUEST: "The request cannot be understood: its address, host or headers are wrong.",
-    HTTPStatus.FORBIDDEN: "The request was refused: a session needs its CSRF token with every change.",
+    HTTPStatus.BAD_REQUEST: "The request has an invalid URL, host or header.",
+    HTTPStatus.FORBIDDEN: "Request denied. Writes that use a session must include a CSRF token.",
     HTTPStatus.NOT_FOUND: errors.NOT_FOUND,
-    HTTPStatus.REQUEST_ENTITY_TOO_LARGE: "The body is larger than this call takes.",
+    HTTPStatus.REQUEST_ENTITY_TOO_LARGE: "The request body is too large for this endpoint.",
     HTTPStatus.INTERNAL_SERVER_ERROR: errors.INTERNAL,
 }
 _NO_SLASH: Final = (
-    "There is no such address. Addresses of this API end with a slash; a change is not redirected."
+    "Endpoint not found. API paths end with a slash, and write requests are not redirected."
 )
 
 
 class ProblemMiddleware:
-    """Turns Django's own error pages under /api/ into RFC 9457 problems."""
+    """Convert Django's error pages under /api/ to RFC 9457 problem details."""
 
     def __init__(self, get_response: Callable[[HttpRequest], HttpResponse]) -> None:
         self.get_response = get_response
 
     def __call__(self, request: HttpRequest) -> HttpResponse:
-        """Answer the request."""
         response = self.get_response(request)
         if not request.path.startswith("/api/"):
             return response
@@ -35,7 +34,7 @@ class ProblemMiddleware:
             "GET",
             "HEAD",
         }:
-            # Clients repeat a redirected POST as a GET: the change would silently not happen.
+            # Clients follow a redirected POST with a GET, which would silently drop the change.
             return errors.response(HTTPStatus.NOT_FOUND, "not_found", _NO_SLASH)
         if response.status_code < HTTPStatus.BAD_REQUEST or _is_json(response):
             return response
@@ -51,4 +50,4 @@ def _is_json(response: HttpResponse) -> bool:
 def _as_problem(response: HttpResponse) -> HttpResponse:
     status = response.status_code
     code = errors.CODE_OF.get(status, "refused")
-    return errors.response(status, code, _SENTENCES.get(status, "The request was refused."))
+    return errors.response(status, code, _SENTENCES.get(status, "The request was rejected."))

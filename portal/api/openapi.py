@@ -1,4 +1,4 @@
-"""What drf-spectacular is told besides the views: the token, the problems, the idempotency key."""
+"""drf-spectacular extensions for authentication, error responses and idempotency keys."""
 
 import json
 from collections.abc import Iterator
@@ -14,7 +14,7 @@ from portal.api.errors import CONTENT_TYPE
 
 PROBLEM: Final = {
     "type": "object",
-    "description": "RFC 9457 problem details. `errors` names the fields at fault, each with its sentences.",
+    "description": "RFC 9457 problem details. `errors` maps each invalid field to its messages.",
     "required": ["type", "title", "status", "detail", "code"],
     "properties": {
         "type": {"type": "string", "format": "uri"},
@@ -34,25 +34,27 @@ IDEMPOTENCY_KEY: Final = {
     "in": "header",
     "required": False,
     "description": (
-        "Up to 255 visible ASCII characters of your choice. The same key with the same body is done once "
-        "and answered the same for 24 hours (`Idempotency-Replayed: true`); with another body it is 422."
+        "A unique key of up to 255 visible ASCII characters. For 24 hours, repeating the "
+        "request with the same key and body returns the original response "
+        "(`Idempotency-Replayed: true`) without running it again. A different body returns "
+        "422."
     ),
     "schema": {"type": "string", "minLength": 1, "maxLength": 255, "pattern": "^[!-~]+$"},
 }
 
 REFUSALS: Final[dict[HTTPStatus, str]] = {
-    HTTPStatus.BAD_REQUEST: "Malformed, or a field holds what it cannot hold.",
-    HTTPStatus.UNAUTHORIZED: "No token, or none that is good.",
-    HTTPStatus.FORBIDDEN: "You may see it but not do this, or the token's scopes do not open it.",
-    HTTPStatus.NOT_FOUND: "There is none, or you may not see it.",
-    HTTPStatus.TOO_MANY_REQUESTS: "Too many calls; `Retry-After` says when to come back.",
+    HTTPStatus.BAD_REQUEST: "The request is malformed or a field is invalid.",
+    HTTPStatus.UNAUTHORIZED: "The token is missing or invalid.",
+    HTTPStatus.FORBIDDEN: "You lack permission for this action, or the token lacks the required scope.",
+    HTTPStatus.NOT_FOUND: "The resource does not exist, or you do not have access to it.",
+    HTTPStatus.TOO_MANY_REQUESTS: "Too many requests. Retry after the number of seconds in `Retry-After`.",
 }
 REFUSALS_OF_WRITES: Final[dict[HTTPStatus, str]] = {
-    HTTPStatus.CONFLICT: "The wrong moment, or it contradicts what is there.",
-    HTTPStatus.REQUEST_ENTITY_TOO_LARGE: "The body is too large.",
-    HTTPStatus.UNSUPPORTED_MEDIA_TYPE: "The body is of a type that this call does not read.",
+    HTTPStatus.CONFLICT: "The request conflicts with the current state of the resource.",
+    HTTPStatus.REQUEST_ENTITY_TOO_LARGE: "The request body is too large.",
+    HTTPStatus.UNSUPPORTED_MEDIA_TYPE: "The endpoint does not support the content type of the request.",
 }
-REFUSAL_OF_KEYS: Final = "The idempotency key was used for another call or another body."
+REFUSAL_OF_KEYS: Final = "The idempotency key was already used with a different path or body."
 
 REVIEWED_OPERATIONS: Final = frozenset(
     {
@@ -81,9 +83,9 @@ REVIEWED_OPERATIONS: Final = frozenset(
         "trusted_signers_add",
     }
 )
-"""Writes that can be saved as a configuration change for a second person to approve."""
+"""Write operations that can be saved as a configuration change for a second user to approve."""
 PROPOSED: Final = {
-    "description": "The change needs approval from a second person. Nothing has changed yet.",
+    "description": "The change needs approval from a second user. Nothing has changed yet.",
     "content": {
         "application/json": {
             "schema": {
@@ -96,23 +98,22 @@ PROPOSED: Final = {
 }
 
 
-class BearerToken(OpenApiAuthenticationExtension):  # type: ignore[no-untyped-call]  # untyped outside
+class BearerToken(OpenApiAuthenticationExtension):  # type: ignore[no-untyped-call]  # untyped library
     """``Authorization: Bearer gh_…``."""
 
     target_class = "catalog.api.authentication.TokenAuthentication"
     name = "token"
 
     def get_security_definition(self, auto_schema: Any) -> dict[str, str]:
-        """Return the OpenAPI security scheme."""
-        return {"type": "http", "scheme": "bearer", "bearerFormat": "gh_ and 43 characters"}
+        return {"type": "http", "scheme": "bearer", "bearerFormat": "gh_ followed by 43 characters"}
 
 
-def complete(result: dict[str, Any], **_of_the_hook: object) -> dict[str, Any]:
-    """Add to every operation what holds for all of them; called by drf-spectacular."""
+def complete(result: dict[str, Any], **_hook_arguments: object) -> dict[str, Any]:
+    """Add shared parameters and error responses to all operations (a postprocessing hook)."""
     components = result.setdefault("components", {})
     components.setdefault("schemas", {})["Problem"] = PROBLEM
     components["responses"] = {
-        status.name: _problem(why) for status, why in _refusals("post").items()
+        status.name: _problem(description) for status, description in _refusals("post").items()
     }
     for method, operation in _operations(result):
         if method == "post":
@@ -131,26 +132,26 @@ def _operations(result: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any]]]:
 
 
 def _refusals(method: str) -> dict[HTTPStatus, str]:
-    refusals = dict(REFUSALS)
+    responses = dict(REFUSALS)
     if method != "get":
-        refusals |= REFUSALS_OF_WRITES
+        responses |= REFUSALS_OF_WRITES
     if method == "post":
-        refusals[HTTPStatus.UNPROCESSABLE_ENTITY] = REFUSAL_OF_KEYS
-    return refusals
+        responses[HTTPStatus.UNPROCESSABLE_ENTITY] = REFUSAL_OF_KEYS
+    return responses
 
 
-def _problem(why: str) -> dict[str, Any]:
+def _problem(description: str) -> dict[str, Any]:
     schema = {"$ref": "#/components/schemas/Problem"}
-    return {"description": why, "content": {CONTENT_TYPE: {"schema": schema}}}
+    return {"description": description, "content": {CONTENT_TYPE: {"schema": schema}}}
 
 
 COMMITTED: Final = Path(__file__).with_name("openapi.json")
-"""A test holds it to what ``composed_schema`` returns."""
+"""The committed schema. A test checks that it matches ``generate_schema()``."""
 
 
 @cache
 def whole_schema() -> dict[str, Any]:
-    """Return the OpenAPI document; from its file where there is one, since composing it takes seconds."""
+    """Return the OpenAPI document, from the committed file if present; generating takes seconds."""
     if COMMITTED.is_file():
         schema: dict[str, Any] = json.loads(COMMITTED.read_bytes())
         return schema
@@ -158,8 +159,8 @@ def whole_schema() -> dict[str, Any]:
 
 
 def composed_schema() -> dict[str, Any]:
-    """Return the OpenAPI document as the views describe themselves."""
-    schema: dict[str, Any] = SchemaGenerator().get_schema(  # type: ignore[no-untyped-call]  # untyped outside
+    """Generate the OpenAPI document from the views."""
+    schema: dict[str, Any] = SchemaGenerator().get_schema(  # type: ignore[no-untyped-call]  # untyped library
         request=None, public=True
     )
     return schema

@@ -1,4 +1,8 @@
-"""JSON in: UTF-8, no name twice, no NaN, nothing that PostgreSQL cannot keep, nothing too big or too deep."""
+"""Strict JSON parsing for request bodies.
+
+Requires UTF-8. Rejects duplicate keys, NaN, text that PostgreSQL cannot store, and bodies that are
+too large or too deeply nested.
+"""
 
 import json
 import math
@@ -14,11 +18,11 @@ from portal.api.renderers import OrjsonRenderer
 MAX_BYTES: Final = 2 * 1024 * 1024
 MAX_DEPTH: Final = 50
 MAX_DIGITS: Final = 25
-"""More than 64 bits need; converting a million digits takes seconds."""
+"""Enough for 64-bit integers. Converting a million digits would take seconds."""
 
 
 class StrictJSONParser(BaseParser):
-    """The only parser of most calls."""
+    """The default parser for API requests."""
 
     media_type = "application/json"
     renderer_class = OrjsonRenderer
@@ -29,31 +33,31 @@ class StrictJSONParser(BaseParser):
         media_type: str | None = None,
         parser_context: Mapping[str, Any] | None = None,
     ) -> Any:
-        """Return the one value in the body.
+        """Parse the request body.
 
         Raises:
-            ParseError: it is not JSON as described above; says what and where.
-            TooLarge: it is larger than 2 MB.
+            ParseError: The body is not strict JSON. The message gives the reason and position.
+            TooLarge: The body is larger than 2 MB.
         """
         return loads(read(stream, limit=MAX_BYTES))
 
 
 def read(stream: IO[bytes], *, limit: int) -> bytes:
-    """Return the body, refusing one larger than the limit."""
+    """Read the body, raising ``TooLarge`` if it exceeds the limit."""
     raw = stream.read(limit + 1)
     if len(raw) > limit:
         raise TooLarge(
-            f"The body is larger than {limit} bytes ({limit // (1024 * 1024)} MB), the most this call takes."
+            f"The request body exceeds the limit of {limit} bytes ({limit // (1024 * 1024)} MB)."
         )
     return raw
 
 
 def loads(raw: bytes) -> Any:
-    """Return the value."""
+    """Parse strict JSON, raising ``ParseError`` if it is invalid."""
     try:
         text = raw.decode("utf-8")
     except UnicodeDecodeError as error:
-        raise ParseError(f"The body is not UTF-8 text (byte {error.start}).") from None
+        raise ParseError(f"The request body is not valid UTF-8 (byte {error.start}).") from None
     try:
         value = json.loads(
             text,
@@ -64,7 +68,7 @@ def loads(raw: bytes) -> Any:
         )
     except json.JSONDecodeError as error:
         raise ParseError(
-            f"The body is not JSON: {error.msg} (line {error.lineno}, column {error.colno})."
+            f"The request body is not valid JSON: {error.msg} (line {error.lineno}, column {error.colno})."
         ) from None
     except RecursionError:
         raise ParseError(_TOO_DEEP) from None
@@ -72,7 +76,7 @@ def loads(raw: bytes) -> Any:
     return value
 
 
-_TOO_DEEP: Final = f"The body is nested more than {MAX_DEPTH} levels deep."
+_TOO_DEEP: Final = f"The request body is nested more than {MAX_DEPTH} levels deep."
 
 
 def _check(value: Any, depth: int) -> None:
@@ -81,25 +85,25 @@ def _check(value: Any, depth: int) -> None:
     if isinstance(value, str):
         _text(value)
     elif isinstance(value, list):
-        for inner in value:
-            _check(inner, depth + 1)
+        for child in value:
+            _check(child, depth + 1)
     elif isinstance(value, dict):
-        for name, inner in value.items():
+        for name, child in value.items():
             _text(name)
-            _check(inner, depth + 1)
+            _check(child, depth + 1)
 
 
 def _text(text: str) -> None:
     if "\0" in text:
         raise ParseError(
-            f"The body has a NUL character in the text {_shown(text)}; no text here may hold one."
+            f"The string {_shown(text)} contains a NUL character, which is not allowed."
         )
     if not text.isascii():
         try:
             text.encode()
         except UnicodeEncodeError:
             raise ParseError(
-                f"The body has half a character (a lone surrogate) in the text {_shown(text)}."
+                f"The string {_shown(text)} contains a lone surrogate, which is not valid Unicode."
             ) from None
 
 
@@ -107,19 +111,19 @@ def _object(pairs: Iterable[tuple[str, Any]]) -> dict[str, Any]:
     result: dict[str, Any] = {}
     for name, value in pairs:
         if name in result:
-            raise ParseError(f"The body has the name {_shown(name)} twice in one object.")
+            raise ParseError(f"The key {_shown(name)} appears twice in one object.")
         result[name] = value
     return result
 
 
 def _constant(name: str) -> NoReturn:
-    raise ParseError(f"The body has the value {name}, which is not a JSON number.")
+    raise ParseError(f"The value {name} is not a valid JSON number.")
 
 
 def _integer(digits: str) -> int:
     if len(digits) > MAX_DIGITS:
         raise ParseError(
-            f"The body has an integer of {len(digits)} digits; {MAX_DIGITS} are the most."
+            f"The request body contains an integer with {len(digits)} digits. The maximum is {MAX_DIGITS}."
         )
     return int(digits)
 
@@ -127,10 +131,10 @@ def _integer(digits: str) -> int:
 def _number(digits: str) -> float:
     number = float(digits)
     if not math.isfinite(number):
-        raise ParseError(f"The body has the number {digits[:30]}, which is too large.")
+        raise ParseError(f"The number {digits[:30]} is too large.")
     return number
 
 
 def _shown(text: str) -> str:
-    shown = json.dumps(text)
-    return shown if len(shown) <= 60 else f"{shown[:59]}…"  # noqa: PLR2004 -- a line's half
+    quoted = json.dumps(text)
+    return quoted if len(quoted) <= 60 else f"{quoted[:59]}…"  # noqa: PLR2004 -- about half a line

@@ -1,4 +1,4 @@
-"""The reference of the API: the OpenAPI document, and a page that shows it without any script."""
+"""Serve the OpenAPI document and an API reference page that needs no JavaScript."""
 
 import hashlib
 import json
@@ -22,7 +22,7 @@ _SHOWN_PARAMETERS: Final = frozenset({"path", "query"})
 
 @dataclass(frozen=True)
 class Field:
-    """A parameter, or a field of a body."""
+    """A parameter or request body field."""
 
     name: str
     type: str
@@ -32,7 +32,7 @@ class Field:
 
 @dataclass(frozen=True)
 class Call:
-    """One operation as the page shows it."""
+    """An API operation as shown on the reference page."""
 
     id: str
     method: str
@@ -45,7 +45,7 @@ class Call:
     media_types: list[str]
     body_example: str
     answers: list[tuple[str, str, str]]
-    """Status, when it comes, example."""
+    """``(status, description, example)`` for each successful response."""
 
 
 def _etag(_request: HttpRequest) -> str:
@@ -60,26 +60,26 @@ def _document() -> bytes:
 @require_safe
 @condition(etag_func=_etag)
 def schema(_request: HttpRequest) -> HttpResponse:
-    """Answer the OpenAPI 3.1 document."""
+    """Serve the OpenAPI 3.1 document."""
     return HttpResponse(_document(), content_type="application/json")
 
 
 @require_safe
 def docs(request: HttpRequest) -> HttpResponse:
-    """Show the reference for people."""
+    """Render the API reference page."""
     return render(request, "api/reference.html", {"nouns": calls_by_noun(), "problems": problems()})
 
 
 @cache
 def calls_by_noun() -> list[tuple[str, list[Call]]]:
-    """Return the calls grouped by their tag, in the order of the alphabet."""
+    """Return the operations grouped by tag, with the tags in alphabetical order."""
     document = whole_schema()
     components = document.get("components", {}).get("schemas", {})
-    nouns: dict[str, list[Call]] = defaultdict(list)
+    by_tag: dict[str, list[Call]] = defaultdict(list)
     for path, operations in document["paths"].items():
         for method, operation in operations.items():
-            nouns[operation["tags"][0]].append(_call(method, path, operation, components))
-    return sorted(nouns.items())
+            by_tag[operation["tags"][0]].append(_call(method, path, operation, components))
+    return sorted(by_tag.items())
 
 
 def _call(
@@ -109,26 +109,28 @@ def _call(
         media_types=list(content),
         body_example=_shown(example_of(body, components)) if body else "",
         answers=[
-            (status, answer.get("description", ""), _answer_example(answer, components))
-            for status, answer in operation["responses"].items()
+            (status, response.get("description", ""), _answer_example(response, components))
+            for status, response in operation["responses"].items()
             if status.startswith("2") or status == "304"
         ],
     )
 
 
 def _fields(body: Mapping[str, Any], components: Mapping[str, Any]) -> Iterator[Field]:
-    whole = resolved(body, components) if body else {}
-    for name, inner in whole.get("properties", {}).items():
+    body_schema = resolved(body, components) if body else {}
+    for name, property_schema in body_schema.get("properties", {}).items():
         yield Field(
             name,
-            type_of(inner, components),
-            name in whole.get("required", []),
-            inner.get("description", resolved(inner, components).get("description", "")),
+            type_of(property_schema, components),
+            name in body_schema.get("required", []),
+            property_schema.get(
+                "description", resolved(property_schema, components).get("description", "")
+            ),
         )
 
 
-def _answer_example(answer: Mapping[str, Any], components: Mapping[str, Any]) -> str:
-    for media in answer.get("content", {}).values():
+def _answer_example(response: Mapping[str, Any], components: Mapping[str, Any]) -> str:
+    for media in response.get("content", {}).values():
         return _shown(example_of(media.get("schema", {}), components))
     return ""
 

@@ -1,4 +1,4 @@
-"""JSON out: UTF-8, times in UTC with Z."""
+"""JSON rendering in UTF-8, with timestamps in UTC and a ``Z`` suffix."""
 
 from collections.abc import Mapping
 from decimal import Decimal
@@ -12,7 +12,7 @@ OPTIONS = orjson.OPT_UTC_Z | orjson.OPT_NAIVE_UTC | orjson.OPT_NON_STR_KEYS
 
 
 def dumps(data: Any) -> bytes:
-    """Return the data as JSON."""
+    """Serialize the data to JSON."""
     return orjson.dumps(data, default=_plain, option=OPTIONS)
 
 
@@ -21,11 +21,11 @@ def _plain(value: Any) -> Any:
         return str(value)
     if isinstance(value, set | frozenset):
         return sorted(value)
-    raise TypeError(f"{type(value).__name__} has no form in JSON here.")
+    raise TypeError(f"{type(value).__name__} is not JSON serializable.")
 
 
 class OrjsonRenderer(BaseRenderer):
-    """What every view answers with, unless it says otherwise."""
+    """The default renderer for API responses."""
 
     media_type = "application/json"
     format = "json"
@@ -37,5 +37,5 @@ class OrjsonRenderer(BaseRenderer):
         accepted_media_type: str | None = None,
         renderer_context: Mapping[str, Any] | None = None,
     ) -> bytes:
-        """Return the bytes; nothing at all for an answer without content."""
+        """Render the data, or an empty body if it is None."""
         return b"" if data is None else dumps(data)

@@ -1,4 +1,4 @@
-"""A request's body read once for its hash, and once more by the view."""
+"""Buffer a request body so that it can be hashed and then read again by the view."""
 
 import hashlib
 import tempfile
@@ -14,48 +14,52 @@ _IN_MEMORY: Final = 1024 * 1024
 
 @contextmanager
 def read_once(request: HttpRequest) -> Iterator[str]:
-    """Give the SHA-256 of type and content, and the body to be read again inside; memory stays small."""
-    sent: Any = request
-    came = sent._stream  # noqa: SLF001 -- there is no public way to it
-    with tempfile.SpooledTemporaryFile(max_size=_IN_MEMORY) as kept:
-        digest = _copy(request, kept)
-        kept.seek(0)
-        _read_from(request, kept)
+    """Yield the SHA-256 of the content type and body, leaving the body readable in the block.
+
+    Large bodies are buffered on disk.
+    """
+    raw_request: Any = request
+    original_stream = raw_request._stream  # noqa: SLF001 -- no public API
+    with tempfile.SpooledTemporaryFile(max_size=_IN_MEMORY) as buffer:
+        digest = _copy(request, buffer)
+        buffer.seek(0)
+        _read_from(request, buffer)
         try:
             yield digest
         finally:
-            _read_from(request, came)
+            _read_from(request, original_stream)
 
 
-def _copy(request: HttpRequest, kept: IO[bytes]) -> str:
+def _copy(request: HttpRequest, buffer: IO[bytes]) -> str:
     digest = hashlib.sha256(f"{request.content_type}\n".encode())
     boundary = (request.content_params or {}).get("boundary", "").encode()
-    for part in _without(boundary, _blocks(request, kept)):
+    for part in _without(boundary, _blocks(request, buffer)):
         digest.update(part)
     return digest.hexdigest()
 
 
-def _blocks(request: HttpRequest, kept: IO[bytes]) -> Iterator[bytes]:
+def _blocks(request: HttpRequest, buffer: IO[bytes]) -> Iterator[bytes]:
     while block := request.read(_BLOCK):
-        kept.write(block)
+        buffer.write(block)
         yield block
 
 
 def _without(boundary: bytes, blocks: Iterator[bytes]) -> Iterator[bytes]:
-    """Yield a form without what stands between its parts: clients make that up anew for each call."""
+    """Yield the body without its multipart boundary, which clients regenerate for each request."""
     if not boundary:
         yield from blocks
         return
-    rest = b""
+    pending = b""
     for block in blocks:
-        rest = (rest + block).replace(boundary, b"\n")
-        done = max(0, len(rest) - len(boundary) + 1)  # the boundary may go on in the next block
-        yield rest[:done]
-        rest = rest[done:]
-    yield rest
+        pending = (pending + block).replace(boundary, b"\n")
+        safe_length = max(0, len(pending) - len(boundary) + 1)  # The boundary may span two blocks.
+        yield pending[:safe_length]
+        pending = pending[safe_length:]
+    yield pending
 
 
 def _read_from(request: Any, stream: IO[bytes]) -> None:
-    # HttpRequest has no public way to say "read from here"; multipart and .body both start at _stream.
-    request._stream = stream  # noqa: SLF001 -- there is no public way to it
-    request._read_started = False  # noqa: SLF001 -- there is no public way to it
+    # HttpRequest has no public API to replace its input. Multipart parsing and .body both read
+    # _stream.
+    request._stream = stream  # noqa: SLF001 -- no public API
+    request._read_started = False  # noqa: SLF001 -- no public API

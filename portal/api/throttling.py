@@ -1,4 +1,4 @@
-"""So many calls an account: a sliding window in Valkey, which is asked once in a few calls."""
+"""Per-account rate limiting with a sliding window in Valkey, updated in batches."""
 
 import threading
 import time
@@ -15,23 +15,23 @@ from rest_framework.throttling import SimpleRateThrottle
 from common.circuit_breaker import CircuitBreaker
 
 if TYPE_CHECKING:
-    from rest_framework.views import APIView  # loads these classes itself, by the settings' names
+    from rest_framework.views import APIView  # Avoids a circular import through the settings.
 
 log = structlog.get_logger(__name__)
 
 LOTS: Final = 200
-"""A process counts an account's calls in this many lots a window: what it took and did not use is lost."""
+"""A process reserves this fraction (1/n) of the limit at a time. Unused requests are lost."""
 MOST_LOTS: Final = 10_000
-"""Accounts that a process remembers."""
+"""The maximum number of accounts for which a process caches a batch."""
 
 
 @dataclass(slots=True)
 class _Lot:
-    """Calls that were counted in advance."""
+    """A batch of requests counted in advance."""
 
     window: int
     last: int
-    """The number of its last call in the window."""
+    """The window's request count at the end of this batch."""
     before: int
     left: int
 
@@ -40,10 +40,11 @@ _lots: Final[dict[str, _Lot]] = {}
 
 
 class AccountThrottle(SimpleRateThrottle):
-    """The rate ``account`` of REST_FRAMEWORK['DEFAULT_THROTTLE_RATES'], for each account.
+    """Apply the ``account`` rate from ``DEFAULT_THROTTLE_RATES`` to each account.
 
-    The count of the window before fades out as the present one fills, so there is no burst at the seam.
-    A cache that is away lets everybody through: the limit protects against loops, not against people.
+    The previous window's count decays as the current window advances, which prevents bursts at the
+    boundary. If the cache is unavailable, all requests are allowed: the limit guards against
+    runaway clients, not attackers.
     """
 
     scope = "account"
@@ -54,11 +55,11 @@ class AccountThrottle(SimpleRateThrottle):
     _breaker = CircuitBreaker()
 
     def get_cache_key(self, request: Request, view: "APIView") -> str | None:
-        """Return the account's key, None for those who are not signed in: they reach nothing costly."""
+        """Return the account's key, or None for anonymous users, who can reach no costly endpoint."""
         return f"throttle:{request.user.pk}" if request.user.is_authenticated else None
 
     def allow_request(self, request: Request, view: "APIView") -> bool:
-        """Count the call and say whether it is within the rate."""
+        """Count the request and return whether it is within the limit."""
         key = self.get_cache_key(request, view)
         if key is None or self.num_requests is None or self._breaker.is_open:
             return True
@@ -71,39 +72,40 @@ class AccountThrottle(SimpleRateThrottle):
 
     def _within(self, key: str, now: float) -> bool:
         length = self.duration or 60
-        window, passed = divmod(now, length)
-        self._wait = length - passed
-        count, before = self._counted(key, int(window), length)
-        return bool(count + before * (1 - passed / length) <= (self.num_requests or 0))
+        window, elapsed = divmod(now, length)
+        self._wait = length - elapsed
+        count, previous_count = self._counted(key, int(window), length)
+        return bool(count + previous_count * (1 - elapsed / length) <= (self.num_requests or 0))
 
     def _counted(self, key: str, window: int, length: int) -> tuple[int, int]:
-        """Return the calls of the window up to this one, and those of the window before."""
-        lot = _lots.get(key)
-        if lot is None or lot.window != window or lot.left <= 0:
-            # Two threads may both take a lot: the account is then counted a little early, never late.
-            lot = self._taken(key, window, length)
-            _lots[key] = lot
-        lot.left -= 1
-        return lot.last - lot.left, lot.before
+        """Return the request counts of the current and previous windows."""
+        batch = _lots.get(key)
+        if batch is None or batch.window != window or batch.left <= 0:
+            # Two threads may each reserve a batch. That can overcount, but never undercount.
+            batch = self._taken(key, window, length)
+            _lots[key] = batch
+        batch.left -= 1
+        return batch.last - batch.left, batch.before
 
     def _taken(self, key: str, window: int, length: int) -> "_Lot":
-        """Count the next few calls of the account in advance, in one round trip."""
+        """Reserve the account's next batch of requests in one round trip."""
         size = max(1, (self.num_requests or 0) // LOTS)
-        present = f"{key}:{window}"
+        window_key = f"{key}:{window}"
         with self.connection().pipeline(transaction=False) as pipeline:
-            pipeline.incrby(present, size)
-            pipeline.expire(present, length * 2)
+            pipeline.incrby(window_key, size)
+            pipeline.expire(window_key, length * 2)
             pipeline.get(f"{key}:{window - 1}")
-            last, _, before = pipeline.execute()
+            end_count, _, previous_count = pipeline.execute()
         if len(_lots) >= MOST_LOTS:
             _lots.clear()
-        return _Lot(window, last=int(last), before=int(before or 0), left=size)
+        return _Lot(window, last=int(end_count), before=int(previous_count or 0), left=size)
 
     @classmethod
     def connection(cls) -> "redis.Redis":
-        """Return this process's connections to the cache.
+        """Return the process-wide cache client.
 
-        Made once: a second client that nobody keeps would close the connections that threads got of it.
+        It is created once, because discarding a second client would close connections that threads
+        are still using.
         """
         with cls._connecting:
             if cls._client is None:

@@ -1,4 +1,4 @@
-"""The schema, its docs page, and who am I."""
+"""API routes for the schema, the reference page, the current account and change request details."""
 
 from django.urls import URLPattern, URLResolver, path
 

@@ -1,1 +1,1 @@
-"""What the page of a change request reads: nothing here writes."""
+"""Read-only data and presentation logic for the change request page."""

@@ -1,4 +1,4 @@
-"""Each model of the release against the version that serves there now."""
+"""Compare each model in a release with the environment's champion."""
 
 from django.utils import timezone
 
@@ -11,32 +11,32 @@ from releases.comparing.known import known_of
 from releases.comparing.pages import is_compared
 
 
-def comparisons_of(story: Story) -> list[Panel]:
-    """Return the comparisons as the page draws them."""
-    name = story.change_request.environment.name
-    return [panel_of(each, name) for each in compared(story)]
+def comparisons_of(detail: Story) -> list[Panel]:
+    """Return the comparison panels for the page."""
+    name = detail.change_request.environment.name
+    return [panel_of(comparison, name) for comparison in compared(detail)]
 
 
-def compared(story: Story) -> list[Comparison]:
-    """Return one comparison per model; three queries for any number of them, none without a model.
+def compared(detail: Story) -> list[Comparison]:
+    """Return one comparison per model. Runs three queries, or none if there are no models.
 
-    For a request that has been carried out, the champion is what served before it.
+    For a deployed request, the champion is the version that served before it.
     """
-    versions = [item.artifact_version for item in story.items]
+    versions = [item.artifact_version for item in detail.items]
     models = [version for version in versions if is_compared(version)]
     if not models:
         return []
-    environment = story.change_request.environment_id
-    done = story.deployment
-    before = done.pk if done and done.state == DeploymentState.SUCCEEDED else None
+    environment = detail.change_request.environment_id
+    deployment = detail.deployment
+    before = deployment.pk if deployment and deployment.state == DeploymentState.SUCCEEDED else None
     champions = champions_in(
         [environment], [version.artifact_id for version in models], before=before
     )
-    others = [champion.version for champion in champions.values()]
-    known = known_of([*models, *others], at=timezone.now())
-    found = []
+    champion_versions = [champion.version for champion in champions.values()]
+    model_data = known_of([*models, *champion_versions], at=timezone.now())
+    comparisons = []
     for version in models:
         serving = champions.get((environment, version.artifact_id))
-        theirs = known[serving.version.pk] if serving else None
-        found.append(compare(known[version.pk], theirs, serving, story.policy))
-    return found
+        champion_data = model_data[serving.version.pk] if serving else None
+        comparisons.append(compare(model_data[version.pk], champion_data, serving, detail.policy))
+    return comparisons

@@ -1,4 +1,4 @@
-"""What the page of a change request shows, and the part of it that may change while somebody looks."""
+"""Build the template context of the change request page and of its polling responses."""
 
 from typing import Any, Final
 
@@ -36,86 +36,86 @@ from releases.rows import kind_of
 from releases.states import BEGUN, CHECKED_AGAIN, GRANTED, TRANSITIONS, ChangeRequestState, Verb
 
 POLLED_EVERY: Final = "every 1s"
-"""While it is being carried out."""
+"""The polling interval during deployment."""
 
 POLLED_WHILE_WAITING: Final = "every 5s"
-"""While it waits for people or reports."""
+"""The polling interval while waiting for approvals or evidence."""
 
 
-def whole(story: Story) -> dict[str, Any]:
-    """Return the context of the whole page."""
-    rows = rows_of(story)
+def whole(detail: Story) -> dict[str, Any]:
+    """Return the context of the full page."""
+    rows = rows_of(detail)
     return {
-        **changing(story),
-        "crumbs": _crumbs(story),
-        "passage": _passage(story),
-        "doubts": story.doubts,
-        "taken_back_by": story.parts.taken_back_by,
-        "takes_back": story.parts.takes_back,
+        **changing(detail),
+        "crumbs": _crumbs(detail),
+        "passage": _passage(detail),
+        "doubts": detail.doubts,
+        "taken_back_by": detail.parts.taken_back_by,
+        "takes_back": detail.parts.takes_back,
         "rows": rows,
         "rows_in_words": count_in_words(rows),
-        "commits": story.commits,
-        "flaws": flaws_of(story),
-        "comparisons": comparisons_of(story),
-        "items": [item.artifact_version for item in story.items],
-        "bundle": bundle_words(item.artifact_version for item in story.items),
-        "filled_in": list(filled_in(vars(story.change_request), besides=("kind", "reason"))),
-        "statement_members": statement_in_words(story),
-        "statement_json": statement_as_json(story),
+        "commits": detail.commits,
+        "flaws": flaws_of(detail),
+        "comparisons": comparisons_of(detail),
+        "items": [item.artifact_version for item in detail.items],
+        "bundle": bundle_words(item.artifact_version for item in detail.items),
+        "filled_in": list(filled_in(vars(detail.change_request), besides=("kind", "reason"))),
+        "statement_members": statement_in_words(detail),
+        "statement_json": statement_as_json(detail),
     }
 
 
-def changing(story: Story) -> dict[str, Any]:
-    """Return the context of what may change while somebody looks."""
-    request, decision = story.change_request, decision_of(story)
+def changing(detail: Story) -> dict[str, Any]:
+    """Return the context of the sections that polling updates."""
+    request, decision = detail.change_request, decision_of(detail)
     return {
         "change_request": request,
         "project": request.project,
         "requested_by_kind": kind_of(request.requested_by),
-        "next": next_step(story),
-        "phases": phases_of(story),
-        "steps": steps_of(story),
-        "deployment": story.deployment,
-        "gates": gates_of(story),
-        "gates_in_words": gates_in_words(story),
-        "rules": rules_of(story),
-        "signatures_in_words": signatures_in_words(story),
-        "other_signatures": other_signatures(story),
-        "entries": entries_of(story),
+        "next": next_step(detail),
+        "phases": phases_of(detail),
+        "steps": steps_of(detail),
+        "deployment": detail.deployment,
+        "gates": gates_of(detail),
+        "gates_in_words": gates_in_words(detail),
+        "rules": rules_of(detail),
+        "signatures_in_words": signatures_in_words(detail),
+        "other_signatures": other_signatures(detail),
+        "entries": entries_of(detail),
         "decision": decision,
-        "attest_form": _attest_form(story) if decision.may_attest else None,
-        "asked_check": story.asked_check,
-        "withdraw_form": WithdrawForm(auto_id="id_withdraw_%s") if _may_withdraw(story) else None,
-        "overrides": story.parts.overrides,
+        "attest_form": _attest_form(detail) if decision.may_attest else None,
+        "asked_check": detail.asked_check,
+        "withdraw_form": WithdrawForm(auto_id="id_withdraw_%s") if _may_withdraw(detail) else None,
+        "overrides": detail.parts.overrides,
         "held_later": _held_later(request),
-        **_letting_through(story),
-        "may_read_audit": story.permissions.may(Permission.VIEW_AUDIT),
-        "may_waive": _may_waive(story),
-        "comments": story.parts.comments,
-        "talk_form": talk_form(story),
-        "review": story.parts.review,
-        "review_form": ReviewForm(auto_id="id_review_%s") if _may_review(story) else None,
-        "poll": _poll(story),
-        "said": said(story),
-        "version": version_of(story),
+        **_letting_through(detail),
+        "may_read_audit": detail.permissions.may(Permission.VIEW_AUDIT),
+        "may_waive": _may_waive(detail),
+        "comments": detail.parts.comments,
+        "talk_form": talk_form(detail),
+        "review": detail.parts.review,
+        "review_form": ReviewForm(auto_id="id_review_%s") if _may_review(detail) else None,
+        "poll": _poll(detail),
+        "said": said(detail),
+        "version": version_of(detail),
     }
 
 
-def _attest_form(story: Story) -> AttestForm:
-    asked = story.asked_check
-    return AttestForm(initial={"step": asked.pk} if asked else None)
+def _attest_form(detail: Story) -> AttestForm:
+    check = detail.asked_check
+    return AttestForm(initial={"step": check.pk} if check else None)
 
 
-def version_of(story: Story) -> str:
-    """Return what a live page compares: nothing changed while it is the same."""
-    request = story.change_request
-    steps = "".join(step.state[0] for step in story.steps)
+def version_of(detail: Story) -> str:
+    """Return a fingerprint that changes whenever the polled sections change."""
+    request = detail.change_request
+    steps = "".join(step.state[0] for step in detail.steps)
     statement = request.statement_id or 0
-    return f"{request.state}-{story.last_event}-{statement}-{steps}-{len(story.parts.barred)}"
+    return f"{request.state}-{detail.last_event}-{statement}-{steps}-{len(detail.parts.barred)}"
 
 
-def _crumbs(story: Story) -> list[tuple[str, str]]:
-    request = story.change_request
+def _crumbs(detail: Story) -> list[tuple[str, str]]:
+    request = detail.change_request
     slug = request.project.slug
     return [
         ("Projects", reverse("catalog:projects")),
@@ -124,8 +124,8 @@ def _crumbs(story: Story) -> list[tuple[str, str]]:
     ]
 
 
-def _passage(story: Story) -> dict[str, Any]:
-    request, now = story.change_request, story.now
+def _passage(detail: Story) -> dict[str, Any]:
+    request, deployed = detail.change_request, detail.now
     slug = request.project.slug
     release, environment = request.release, request.environment
     return {
@@ -134,102 +134,111 @@ def _passage(story: Story) -> dict[str, Any]:
         "environment_url": reverse("deployments:environment", args=[slug, environment.name]),
         "new_release": release.version,
         "new_url": reverse("releases:release", args=[slug, release.version]),
-        "new_detail": f"{len(story.items)} {'item' if len(story.items) == 1 else 'items'}",
-        "old_release": now.release,
-        "old_since": now.since,
-        "old_url": reverse("releases:release", args=[slug, now.release]) if now.release else "",
-        "old_label": _old_label(story),
-        "new_label": _new_label(story),
+        "new_detail": f"{len(detail.items)} {'item' if len(detail.items) == 1 else 'items'}",
+        "old_release": deployed.release,
+        "old_since": deployed.since,
+        "old_url": reverse("releases:release", args=[slug, deployed.release])
+        if deployed.release
+        else "",
+        "old_label": _old_label(detail),
+        "new_label": _new_label(detail),
     }
 
 
-def _old_label(story: Story) -> str:
-    if story.change_request.deployed_at:
-        return "Ran before"
-    return "Arrived last" if story.now.doubts else "Runs now"
+def _old_label(detail: Story) -> str:
+    if detail.change_request.deployed_at:
+        return "Previous"
+    return "Last deployed" if detail.now.doubts else "Current"
 
 
-def _new_label(story: Story) -> str:
-    if story.change_request.deployed_at:
-        return "Put there"
-    return "Would run" if story.is_under_way else "Was to run"
+def _new_label(detail: Story) -> str:
+    if detail.change_request.deployed_at:
+        return "Deployed"
+    return "Proposed" if detail.is_under_way else "Not deployed"
 
 
-def _may_withdraw(story: Story) -> bool:
-    request = story.change_request
+def _may_withdraw(detail: Story) -> bool:
+    request = detail.change_request
     if (ChangeRequestState(request.state), Verb.WITHDRAW) not in TRANSITIONS:
         return False
-    own = request.requested_by_id == story.reader.pk
-    return own or story.permissions.may(Permission.DEPLOY, request.environment_id)
+    is_requester = request.requested_by_id == detail.reader.pk
+    return is_requester or detail.permissions.may(Permission.DEPLOY, request.environment_id)
 
 
-def _may_waive(story: Story) -> bool:
-    """Return whether the reader may accept what a gate has against it; the action asks who made it."""
-    request = story.change_request
-    is_blocked = any(not GateVerdict(each.outcome).lets_through for each in story.gates)
-    may = story.permissions.may(Permission.WAIVE_GATE, request.environment_id)
-    return is_blocked and may and request.state in CHECKED_AGAIN
+def _may_waive(detail: Story) -> bool:
+    """Return whether to offer a waiver. The action also enforces separation of duties."""
+    request = detail.change_request
+    is_blocked = any(not GateVerdict(gate.outcome).lets_through for gate in detail.gates)
+    has_permission = detail.permissions.may(Permission.WAIVE_GATE, request.environment_id)
+    return is_blocked and has_permission and request.state in CHECKED_AGAIN
 
 
-def talk_form(story: Story, data: Any = None) -> CommentForm:
-    """Return the form in which the reader says something."""
-    request = story.change_request
-    people = {request.requested_by.username: request.requested_by.display_name}
-    for rule in story.rules:
-        people |= {each["username"]: each["name"] for each in rule["eligible"]}
-    people.pop(story.reader.username, None)
-    approvals = story.policy.of_kind(request.kind).approvals if story.policy else ()
+def talk_form(detail: Story, data: Any = None) -> CommentForm:
+    """Return the comment form with the possible recipients."""
+    request = detail.change_request
+    users = {request.requested_by.username: request.requested_by.display_name}
+    for rule in detail.rules:
+        users |= {approver["username"]: approver["name"] for approver in rule["eligible"]}
+    users.pop(detail.reader.username, None)
+    approvals = detail.policy.of_kind(request.kind).approvals if detail.policy else ()
     roles = dict.fromkeys(role for rule in approvals for role in rule.roles)
     return CommentForm(
         data,
         people=[
-            *((f"person:{username}", name) for username, name in people.items()),
-            *((f"role:{role}", f"everybody with the role {role}") for role in roles),
+            *((f"person:{username}", name) for username, name in users.items()),
+            *((f"role:{role}", f"All users with the {role} role") for role in roles),
         ],
         waiting=[
-            (each.pk, f"{each.written_by.display_name}: {Truncator(each.text).chars(60)}")
-            for each in story.parts.comments
-            if each.waits
+            (comment.pk, f"{comment.written_by.display_name}: {Truncator(comment.text).chars(60)}")
+            for comment in detail.parts.comments
+            if comment.waits
         ],
     )
 
 
-def _may_review(story: Story) -> bool:
-    """Return whether the reader may do the review that it owes; the action asks who had a part in it."""
-    review, request = story.parts.review, story.change_request
-    if review is None or review.reviewed_at is not None or not story.reader.is_person:
+def _may_review(detail: Story) -> bool:
+    """Return whether to offer the post-incident review. The action also checks involvement."""
+    review, request = detail.parts.review, detail.change_request
+    if review is None or review.reviewed_at is not None or not detail.reader.is_person:
         return False
-    may = story.permissions.may(Permission.APPROVE_CHANGE, request.environment_id)
-    return may and story.reader.pk != request.requested_by_id
+    has_permission = detail.permissions.may(Permission.APPROVE_CHANGE, request.environment_id)
+    return has_permission and detail.reader.pk != request.requested_by_id
 
 
 def _held_later(request: ChangeRequest) -> list[str]:
-    """Return what will hold it once everybody has signed; afterwards that is what comes next."""
-    waits_for_people = request.state in CHECKED_AGAIN and request.state not in GRANTED
-    return request.held_by if waits_for_people and request.held_until != request.not_before else []
+    """Return the restrictions that will delay deployment, while approvals are still pending."""
+    is_unapproved = request.state in CHECKED_AGAIN and request.state not in GRANTED
+    return request.held_by if is_unapproved and request.held_until != request.not_before else []
 
 
-def _letting_through(story: Story) -> dict[str, Any]:
-    """Return the form that lets it through the calendar, or why the reader may not; others cost no query."""
-    request, now = story.change_request, timezone.now()
-    if not request.held_by or not story.permissions.may(Permission.MANAGE_CALENDAR):
+def _letting_through(detail: Story) -> dict[str, Any]:
+    """Return the override form, or the reason that the viewer cannot override.
+
+    Runs no query for users who cannot manage the calendar.
+    """
+    request, now = detail.change_request, timezone.now()
+    if not request.held_by or not detail.permissions.may(Permission.MANAGE_CALENDAR):
         return {}
     calendar = calendar_for(request, at=now)
-    holding = calendar.holding(now)
-    if wider := set_by(story.reader).why_not_through(calendar, holding):
-        return {"not_through": wider}
-    if not holding:
+    restrictions = calendar.holding(now)
+    if scope_error := set_by(detail.reader).why_not_through(calendar, restrictions):
+        return {"not_through": scope_error}
+    if not restrictions:
         return {"override_form": None}
-    if own_change := why_not_own_override(request, story.reader):
-        return {"not_through": own_change}
-    shown = {"reviewed": request.held_by}
-    return {"override_form": OverrideForm(initial=shown, auto_id="id_override_%s")}
+    if own_change_error := why_not_own_override(request, detail.reader):
+        return {"not_through": own_change_error}
+    initial = {"reviewed": request.held_by}
+    return {"override_form": OverrideForm(initial=initial, auto_id="id_override_%s")}
 
 
-def _poll(story: Story) -> str:
-    """Return how often the page asks what is new; nothing when nothing can be new."""
-    if not story.is_under_way:
+def _poll(detail: Story) -> str:
+    """Return the htmx polling trigger, or an empty string if the request cannot change."""
+    if not detail.is_under_way:
         return ""
-    state = ChangeRequestState(story.change_request.state)
-    soon = {ChangeRequestState.CHECKING, ChangeRequestState.APPROVED, ChangeRequestState.QUEUED}
-    return POLLED_EVERY if state in BEGUN or state in soon else POLLED_WHILE_WAITING
+    state = ChangeRequestState(detail.change_request.state)
+    transient_states = {
+        ChangeRequestState.CHECKING,
+        ChangeRequestState.APPROVED,
+        ChangeRequestState.QUEUED,
+    }
+    return POLLED_EVERY if state in BEGUN or state in transient_states else POLLED_WHILE_WAITING

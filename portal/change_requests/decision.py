@@ -1,4 +1,7 @@
-"""What the reader may decide, and if nothing: why. The actions ask all of it again."""
+"""Build the review panel: the actions available to the viewer, or the reason there are none.
+
+These checks only control what is displayed. The actions enforce them again.
+"""
 
 from dataclasses import dataclass, field
 from typing import Final
@@ -25,7 +28,7 @@ _UNCHECKED: Final = frozenset({_S.SUBMITTED, _S.CHECKING})
 
 @dataclass(kw_only=True)
 class Decision:
-    """What ``components/decision_panel.html`` draws, and a no for those who cannot say yes."""
+    """Context for ``components/decision_panel.html`` and the reject-only form."""
 
     may_decide: bool = False
     may_reject: bool = False
@@ -36,7 +39,7 @@ class Decision:
     signs_for: list[str] = field(default_factory=list)
     notices: list[str] = field(default_factory=list)
     follows: str = ""
-    """What a yes sets in motion. It may change while somebody types."""
+    """The effect of approving. Polling updates it while the user types a comment."""
     title: str = ""
     why_not: str = ""
     own: Signature | None = None
@@ -45,73 +48,73 @@ class Decision:
 
     @property
     def key(self) -> str:
-        """What a live page compares: when it differs, the panel is drawn anew."""
-        may = f"{self.may_decide:d}{self.may_reject:d}{self.may_attest:d}{bool(self.own):d}"
-        words = "".join([self.why_not, *self.notices])
-        return f"{may}-{self.statement_digest[-12:]}-{hash_of(words)}"
+        """A fingerprint of the panel. Polling renders the panel again when it changes."""
+        flags = f"{self.may_decide:d}{self.may_reject:d}{self.may_attest:d}{bool(self.own):d}"
+        text = "".join([self.why_not, *self.notices])
+        return f"{flags}-{self.statement_digest[-12:]}-{hash_of(text)}"
 
 
-def hash_of(words: str) -> str:
-    """Return a few letters that differ when the words do."""
-    return f"{crc32(words.encode()):08x}"
+def hash_of(text: str) -> str:
+    """Return a short checksum of the text."""
+    return f"{crc32(text.encode()):08x}"
 
 
-def decision_of(story: Story) -> Decision:
-    """Return what the reader may do about the change request."""
-    request = story.change_request
+def decision_of(detail: Story) -> Decision:
+    """Return the review panel for the viewer."""
+    request = detail.change_request
     digest = request.statement.digest if request.statement else ""
     decision = Decision(
-        may_decide=_may_approve(story),
-        may_reject=_may_reject(story),
-        may_attest=may_attest(story),
+        may_decide=_may_approve(detail),
+        may_reject=_may_reject(detail),
+        may_attest=may_attest(detail),
         statement_digest=digest,
         approve_url=reverse("portal:approve", args=[request.number]),
         reject_url=reverse("portal:reject", args=[request.number]),
-        signs_for=signs_for(story.rules, story.reader),
+        signs_for=signs_for(detail.rules, detail.reader),
         notices=request.notices,
-        own=signature_of(story.own_signature) if story.own_signature else None,
+        own=signature_of(detail.own_signature) if detail.own_signature else None,
     )
-    signed = {"statement_digest": digest}
+    initial = {"statement_digest": digest}
     if decision.may_decide:
-        decision.follows = _follows(story)
-        decision.form = DecisionForm(initial=signed)
+        decision.follows = _follows(detail)
+        decision.form = DecisionForm(initial=initial)
     else:
-        decision.title, decision.why_not = _why_not(story)
-        decision.reject_form = RejectForm(initial=signed, auto_id="id_reject_%s")
+        decision.title, decision.why_not = _why_not(detail)
+        decision.reject_form = RejectForm(initial=initial, auto_id="id_reject_%s")
     return decision
 
 
-def _may_approve(story: Story) -> bool:
-    request = story.change_request
+def _may_approve(detail: Story) -> bool:
+    request = detail.change_request
     return (
         request.state == _S.AWAITING_APPROVAL
         and request.statement is not None
-        and story.reader.pk in request.waiting_for
-        and _holds(story)
+        and detail.reader.pk in request.waiting_for
+        and _holds(detail)
     )
 
 
 def begins(request: ChangeRequest) -> str:
-    """Return when a request begins that everybody has signed."""
-    what = f"{request.environment.name} is changed"
+    """Describe when deployment starts once the request is fully approved."""
+    action = f"deployment to {request.environment.name} starts"
     if request.statement and _is_by_hand(request.statement):
-        what = f"whoever carries it out on {request.environment.name} is asked"
+        action = f"manual deployment to {request.environment.name} can start"
     if not request.held_by:
-        return f"{what} at once"
+        return f"{action} immediately"
     until = request.held_until
-    return f"{what} {f'on {in_words(until)}' if until else 'when nothing holds it any more'}"
+    return f"{action} {f'on {in_words(until)}' if until else 'when no restriction applies'}"
 
 
-def may_attest(story: Story) -> bool:
-    """Return whether the reader's word is awaited; a webhook's executor reports by itself."""
-    request, deployment = story.change_request, story.deployment
+def may_attest(detail: Story) -> bool:
+    """Return whether the viewer can submit a manual result. Webhook executors report their own."""
+    request, deployment = detail.change_request, detail.deployment
     if deployment is None or not request.statement:
         return False
-    by_hand = deployment.state == DeploymentState.WAITING and _is_by_hand(request.statement)
+    is_manual = deployment.state == DeploymentState.WAITING and _is_by_hand(request.statement)
     return (
-        (by_hand or story.asked_check is not None)
-        and story.reader.is_person
-        and story.permissions.may(Permission.DEPLOY, request.environment_id)
+        (is_manual or detail.asked_check is not None)
+        and detail.reader.is_person
+        and detail.permissions.may(Permission.DEPLOY, request.environment_id)
     )
 
 
@@ -119,89 +122,95 @@ def _is_by_hand(statement: Statement) -> bool:
     return executor_named(statement.document["target"]["executor"]).is_attested
 
 
-def _follows(story: Story) -> str:
-    """Return what happens when the reader signs: the last signature is the one that acts."""
-    others = sum(rule["missing"] for rule in story.rules) - 1
-    if others > 0:
-        return f"{others} more {'signature' if others == 1 else 'signatures'} must follow yours."
-    return f"Yours is the last signature: {begins(story.change_request)}."
+def _follows(detail: Story) -> str:
+    """Describe the effect of the viewer's approval. The last approval starts the deployment."""
+    remaining = sum(rule["missing"] for rule in detail.rules) - 1
+    if remaining > 0:
+        return (
+            f"{remaining} more {'approval is' if remaining == 1 else 'approvals are'} required "
+            "after yours."
+        )
+    return f"Yours is the last required approval: {begins(detail.change_request)}."
 
 
-def _may_reject(story: Story) -> bool:
-    """Whoever holds a role that a rule names may say no, also to their own change."""
-    request = story.change_request
+def _may_reject(detail: Story) -> bool:
+    """Return whether the viewer can reject. Approvers can also reject their own changes."""
+    request = detail.change_request
     return (
         (ChangeRequestState(request.state), Verb.REJECT) in TRANSITIONS
         and request.statement is not None
-        and story.reader.is_person
-        and _named(story)
-        and _holds(story)
+        and detail.reader.is_person
+        and _named(detail)
+        and _holds(detail)
     )
 
 
-def _holds(story: Story) -> bool:
-    return story.permissions.may(Permission.APPROVE_CHANGE, story.change_request.environment_id)
+def _holds(detail: Story) -> bool:
+    return detail.permissions.may(Permission.APPROVE_CHANGE, detail.change_request.environment_id)
 
 
-def _named(story: Story) -> bool:
-    name = story.reader.username
+def _named(detail: Story) -> bool:
+    name = detail.reader.username
     return any(
-        name == each["username"]
-        for rule in story.rules
-        for who in ("eligible", "signed_by", "excluded")
-        for each in rule[who]
+        name == user["username"]
+        for rule in detail.rules
+        for group in ("eligible", "signed_by", "excluded")
+        for user in rule[group]
     )
 
 
-def _why_not(story: Story) -> tuple[str, str]:
-    """Return a title and the reason that weighs first."""
-    request, state = story.change_request, ChangeRequestState(story.change_request.state)
+def _why_not(detail: Story) -> tuple[str, str]:
+    """Return a title and the main reason why the viewer cannot approve."""
+    request, state = detail.change_request, ChangeRequestState(detail.change_request.state)
     if state in FINAL or state in {_S.DEPLOYING, _S.VERIFYING}:
-        return "Nothing to decide any more", f"{request.label} is {state.label.lower()}."
-    if story.own_signature and story.own_signature.decision == ApprovalDecision.APPROVED:
+        return "Review closed", f"{request.label} is {state.label.lower()}."
+    if detail.own_signature and detail.own_signature.decision == ApprovalDecision.APPROVED:
         return (
-            "You have signed",
-            "Your signature counts as long as nothing that you signed changes.",
+            "You approved this request",
+            "Your approval stays valid unless the approval statement changes.",
         )
-    if why := _excluded(story):
-        if why == ALREADY_REPRESENTED:
-            return "Another approver is needed", f"You {why}."
+    if reason := _excluded(detail):
+        if reason == ALREADY_REPRESENTED:
+            return "Another approver is required", f"You {reason}."
         return (
-            "You may not approve this",
-            f"Nobody approves their own change: you {why}. Somebody else who holds the role must sign.",
+            "You cannot approve this request",
+            (
+                f"You cannot approve your own change: you {reason}. Another user with the "
+                "required role must approve it."
+            ),
         )
-    if not _named(story) or not _holds(story):
-        return "Nothing for you to sign", _no_role(story)
+    if not _named(detail) or not _holds(detail):
+        return "Your approval is not required", _no_role(detail)
     return _wrong_moment(state)
 
 
 def _wrong_moment(state: ChangeRequestState) -> tuple[str, str]:
     if state == _S.BLOCKED:
         return (
-            "Not yet",
-            "It can be approved when nothing holds it up any more. It will then stand in your inbox.",
+            "Not ready for approval",
+            "This request is blocked. It will appear in your inbox when the blockers are resolved.",
         )
     if state in _UNCHECKED:
-        return "Not yet", "The gates are being checked."
+        return "Not ready for approval", "The gates are being evaluated."
     if state in GRANTED:
-        return "Everybody has signed", "All rules are met; your signature is not needed."
-    return "Nothing for you to sign", "Every rule that counts you is met already."
+        return "Fully approved", "All approval rules are met. Your approval is not required."
+    return "Your approval is not required", "All approval rules that include you are already met."
 
 
-def _excluded(story: Story) -> str:
-    name = story.reader.username
-    found = (
-        str(each["why"])
-        for rule in story.rules
-        for each in rule["excluded"]
-        if each["username"] == name
+def _excluded(detail: Story) -> str:
+    name = detail.reader.username
+    reasons = (
+        str(user["why"])
+        for rule in detail.rules
+        for user in rule["excluded"]
+        if user["username"] == name
     )
-    return next(found, "")
+    return next(reasons, "")
 
 
-def _no_role(story: Story) -> str:
-    if not story.rules:
-        return "No policy asks for a signature here."
-    titles = listed_in_words([rule["title"] for rule in story.rules])
-    where = story.change_request.environment.name
-    return f"The policy asks for {titles}, and none of your roles in {where} counts for that."
+def _no_role(detail: Story) -> str:
+    if not detail.rules:
+        return "The policy requires no approvals in this environment."
+    titles = listed_in_words([rule["title"] for rule in detail.rules])
+    environment_name = detail.change_request.environment.name
+    return f"The policy requires approval from {titles}. None of your roles in {environment_name} qualifies."

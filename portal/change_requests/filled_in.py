@@ -1,4 +1,4 @@
-"""What the requester filled in, in words."""
+"""Format the fields that the requester filled in."""
 
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
@@ -11,11 +11,11 @@ from releases.models import ChangeRequest
 
 
 def filled_in(values: Mapping[str, Any], *, besides: Collection[str]) -> Iterator[tuple[str, str]]:
-    """Return the label and the words of each field that is set.
+    """Yield the label and display value of each field that is set.
 
     Args:
-        values: by the fields' names; of a row or of a signed statement.
-        besides: what the page shows in a place of its own.
+        values: Values by field name, from a change request or an approval statement.
+        besides: Fields to skip because the page shows them elsewhere.
     """
     for name, field in ChangeRequest.asked_fields().items():
         if name not in besides and values.get(name):

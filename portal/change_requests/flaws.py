@@ -1,7 +1,7 @@
-"""What scanners found in a release, by name: first what is not in what runs there now.
+"""Compare a release's vulnerabilities with those of the deployed versions.
 
-Only like is compared with like: a version that nobody scanned, or whose scan did not finish, has no flaws
-that one could count, and of a long report only the worst are listed.
+Only finished scans of the same kind are compared. A missing or unfinished scan never counts as zero
+vulnerabilities. Long reports list only their most severe findings.
 """
 
 import re
@@ -33,38 +33,38 @@ _FINISHED: Final = frozenset({EvidenceOutcome.PASS, EvidenceOutcome.FAIL})
 
 @dataclass(frozen=True)
 class FlawRow:
-    """One line of the list."""
+    """A row in the vulnerability list."""
 
     flaw: Flaw
     artifact: str
     excuse: str = ""
-    """By whom and why it does not count, or is let through all the same."""
+    """Who suppressed or waived the vulnerability, and why."""
 
     @property
     def tone(self) -> str:
-        """How loud its severity is; what nobody graded may be anything."""
+        """The badge color for the severity; ``unknown`` if the finding is unrated."""
         return _TONES.get(self.flaw.severity, "unknown")
 
     @property
     def url(self) -> str:
-        """Where it is described, for those that the public knows."""
-        known = _PUBLIC.fullmatch(self.flaw.id)
-        return f"https://osv.dev/vulnerability/{quote(self.flaw.id)}" if known else ""
+        """The OSV page, for public advisories."""
+        is_public = _PUBLIC.fullmatch(self.flaw.id)
+        return f"https://osv.dev/vulnerability/{quote(self.flaw.id)}" if is_public else ""
 
 
 @dataclass
 class Flaws:
-    """What was found, beside what was found in the versions that run there now.
+    """The release's vulnerabilities compared with those of the deployed versions.
 
     Attributes:
-        new: in the release and not in what runs, the worst first and what is excused last; everything
-            where nothing can be compared.
-        stay: how many are in both.
-        gone: how many are only in what runs.
-        has_before: whether something was compared.
-        unscanned: artifacts of which no scan tells what one of the running version told, and what that is.
-        alone: artifacts whose running version was not scanned alike.
-        is_cut: whether a report was too long to compare all of it.
+        new: Findings only in the release, most severe first and suppressed ones last. Contains
+            all findings if there is no scan to compare with.
+        existing_count: The number of findings in both.
+        fixed_count: The number of findings only in the deployed versions.
+        has_comparison: Whether any scans were compared.
+        unscanned: Artifacts, with the scan kind, that lack a scan the deployed version has.
+        without_baseline: Artifacts whose deployed version has no comparable scan.
+        is_truncated: Whether a report was too long to compare in full.
     """
 
     new: list[FlawRow] = field(default_factory=list)
@@ -77,141 +77,156 @@ class Flaws:
 
     @property
     def is_worth_showing(self) -> bool:
-        """Whether anybody scanned anything."""
+        """Whether there are any scan results to show."""
         return bool(self.new or self.has_before or self.unscanned)
 
     @property
     def counting(self) -> list[FlawRow]:
-        """Those of the new ones that nobody has excused."""
+        """The new vulnerabilities that are not suppressed."""
         return [row for row in self.new if not row.excuse]
 
     @property
     def excused(self) -> Mapping[str, list[FlawRow]]:
-        """The others, by their excuse."""
-        found = defaultdict(list)
+        """The suppressed vulnerabilities, grouped by justification."""
+        groups = defaultdict(list)
         for row in self.new:
-            found[row.excuse].append(row)
-        return {excuse: rows for excuse, rows in found.items() if excuse}
+            groups[row.excuse].append(row)
+        return {suppression: rows for suppression, rows in groups.items() if suppression}
 
 
-def flaws_of(story: Story) -> Flaws:
-    """Return them for all artifacts of the release; no query beyond the story's own."""
-    found = Flaws()
-    for item in story.items:
+def flaws_of(detail: Story) -> Flaws:
+    """Compare the scans of all artifacts in the release, without additional queries."""
+    summary = Flaws()
+    for item in detail.items:
         version = item.artifact_version
         name = version.artifact.name
-        running = story.now.by_artifact.get(name)
+        running = detail.now.by_artifact.get(name)
         for kind in kinds_naming_flaws():
-            ours = _finished(story, version.pk, kind)
-            theirs = _finished(story, running.version_id, kind) if running else None
-            if ours is None:
-                _note(found.unscanned, f"{name} ({kind.title})", theirs is not None)
-            elif theirs is None:
-                _note(found.alone, name, running is not None)
-                found.new += _rows(story, item, kind, ours, kind.flaws(ours.facts))
+            release_report = _finished(detail, version.pk, kind)
+            deployed_report = _finished(detail, running.version_id, kind) if running else None
+            if release_report is None:
+                _note(summary.unscanned, f"{name} ({kind.title})", deployed_report is not None)
+            elif deployed_report is None:
+                _note(summary.alone, name, running is not None)
+                summary.new += _rows(
+                    detail, item, kind, release_report, kind.flaws(release_report.facts)
+                )
             else:
-                new = _compare(found, kind, ours, theirs)
-                found.new += _rows(story, item, kind, ours, new)
-    found.new.sort(key=lambda row: (bool(row.excuse), _rank(row.flaw)))
-    return found
+                new = _compare(summary, kind, release_report, deployed_report)
+                summary.new += _rows(detail, item, kind, release_report, new)
+    summary.new.sort(key=lambda row: (bool(row.excuse), _rank(row.flaw)))
+    return summary
 
 
 def _rows(
-    story: Story, item: ReleaseItem, kind: Kind, report: Parsed, flaws: Sequence[Flaw]
+    detail: Story, item: ReleaseItem, kind: Kind, report: Parsed, vulnerabilities: Sequence[Flaw]
 ) -> list[FlawRow]:
-    """Return them with their excuses, as the gates of the policy take them."""
-    name, excuses = item.artifact_version.artifact.name, _excuses(story, item, kind, report)
-    waived = _waived(story, item, kind)
-    return [FlawRow(each, name, excuses.get(each, waived)) for each in flaws]
-
-
-def _excuses(story: Story, item: ReleaseItem, kind: Kind, report: Parsed) -> Mapping[Flaw, str]:
-    """Return by whom and why a flaw is excused (VEX), where a gate takes that."""
-    taken = {gate.excused_by for gate in _gates(story, kind) if gate.excused_by}
-    said = [
-        as_mapping(each)
-        for excusing in taken
-        if (excuses_sent := story.reports.get((item.artifact_version_id, excusing)))
-        for each in as_list(excuses_sent.facts["excuses"])
+    """Build the rows, with the suppressions that the policy's gates accept."""
+    name, suppressions = item.artifact_version.artifact.name, _excuses(detail, item, kind, report)
+    waived = _waived(detail, item, kind)
+    return [
+        FlawRow(vulnerability, name, suppressions.get(vulnerability, waived))
+        for vulnerability in vulnerabilities
     ]
-    details = (result.detail for result in story.gates if result.item_id == item.pk)
-    if not said or any(IGNORED_VEX in detail for detail in details):
+
+
+def _excuses(detail: Story, item: ReleaseItem, kind: Kind, report: Parsed) -> Mapping[Flaw, str]:
+    """Describe the VEX suppression of each vulnerability, if a gate accepts VEX."""
+    vex_kinds = {gate.excused_by for gate in _gates(detail, kind) if gate.excused_by}
+    statements = [
+        as_mapping(statement)
+        for vex_kind in vex_kinds
+        if (vex_report := detail.reports.get((item.artifact_version_id, vex_kind)))
+        for statement in as_list(vex_report.facts["excuses"])
+    ]
+    messages = (result.detail for result in detail.gates if result.item_id == item.pk)
+    if not statements or any(IGNORED_VEX in message for message in messages):
         return {}
-    named, found = gate_item(item), map(as_mapping, as_list(report.facts["findings"]))
-    excuses = (
-        (flaw, excuse_for(each, said, named))
-        for flaw, each in zip(kind.flaws(report.facts), found, strict=True)
+    subject, findings = gate_item(item), map(as_mapping, as_list(report.facts["findings"]))
+    suppressions = (
+        (vulnerability, excuse_for(finding, statements, subject))
+        for vulnerability, finding in zip(kind.flaws(report.facts), findings, strict=True)
     )
-    return {flaw: _in_words(excuse) for flaw, excuse in excuses if excuse}
+    return {
+        vulnerability: _in_words(suppression)
+        for vulnerability, suppression in suppressions
+        if suppression
+    }
 
 
-def _in_words(excuse: Facts) -> str:
-    reason = str(excuse.get("justification") or excuse["status"]).replace("_", " ")
-    return f"Excused by {excuse.get('author') or 'a VEX document without an author'}: {reason}."
+def _in_words(suppression: Facts) -> str:
+    reason = str(suppression.get("justification") or suppression["status"]).replace("_", " ")
+    return f"Suppressed by {suppression.get('author') or 'a VEX document without an author'}: {reason}."
 
 
-def _waived(story: Story, item: ReleaseItem, kind: Kind) -> str:
-    """Return who lets through what the gates say of such a report."""
-    names = {gate.name for gate in _gates(story, kind)}
+def _waived(detail: Story, item: ReleaseItem, kind: Kind) -> str:
+    """Describe the waivers of the gates that check this kind of report."""
+    names = {gate.name for gate in _gates(detail, kind)}
     waivers = (
-        each.waiver for each in story.gates if each.name in names and each.item_id == item.pk
+        gate.waiver for gate in detail.gates if gate.name in names and gate.item_id == item.pk
     )
     return " ".join(
-        f"Let through by {each.waived_by.display_name} until {in_words(each.expires_at)}: {each.reason}"
-        for each in waivers
-        if each
+        f"Waived by {waiver.waived_by.display_name} until {in_words(waiver.expires_at)}: {waiver.reason}"
+        for waiver in waivers
+        if waiver
     )
 
 
-def _gates(story: Story, kind: Kind) -> list[Gate]:
-    asked = story.policy.gates if story.policy else ()
-    return [gate for gate in asked if gate.evidence == kind.kind]
+def _gates(detail: Story, kind: Kind) -> list[Gate]:
+    gates = detail.policy.gates if detail.policy else ()
+    return [gate for gate in gates if gate.evidence == kind.kind]
 
 
-def _compare(found: Flaws, kind: Kind, ours: Parsed, theirs: Parsed) -> list[Flaw]:
-    """Count what is in both or gone, and return what is new."""
+def _compare(
+    summary: Flaws, kind: Kind, release_report: Parsed, deployed_report: Parsed
+) -> list[Flaw]:
+    """Count existing and fixed vulnerabilities, and return the new ones."""
     new = []
-    there, before = kind.flaws(ours.facts), kind.flaws(theirs.facts)
-    floor = min(_listed_down_to(ours, there), _listed_down_to(theirs, before))
-    left = Counter(_place(each) for each in before if _rank(each) < floor)
-    for each in there:
-        if _rank(each) >= floor:
+    current, previous = kind.flaws(release_report.facts), kind.flaws(deployed_report.facts)
+    floor = min(
+        _listed_down_to(release_report, current), _listed_down_to(deployed_report, previous)
+    )
+    unmatched = Counter(
+        _place(vulnerability) for vulnerability in previous if _rank(vulnerability) < floor
+    )
+    for vulnerability in current:
+        if _rank(vulnerability) >= floor:
             continue
-        if left[_place(each)] > 0:
-            left[_place(each)] -= 1
-            found.stay += 1
+        if unmatched[_place(vulnerability)] > 0:
+            unmatched[_place(vulnerability)] -= 1
+            summary.stay += 1
         else:
-            new.append(each)
-    found.gone += sum(left.values())
-    found.has_before = True
-    found.is_cut |= floor <= _LAST
+            new.append(vulnerability)
+    summary.gone += sum(unmatched.values())
+    summary.has_before = True
+    summary.is_cut |= floor <= _LAST
     return new
 
 
-def _listed_down_to(report: Parsed, listed: Sequence[Flaw]) -> int:
-    """Return the first rank of which some may be missing; one behind the last where all are listed."""
+def _listed_down_to(report: Parsed, vulnerabilities: Sequence[Flaw]) -> int:
+    """Return the first severity rank that may be incomplete, or one past the last if none is."""
     total = report.facts.get("total")
-    is_cut = isinstance(total, int) and total > len(listed) and listed
-    return _rank(listed[-1]) if is_cut else _LAST + 1
+    is_truncated = isinstance(total, int) and total > len(vulnerabilities) and vulnerabilities
+    return _rank(vulnerabilities[-1]) if is_truncated else _LAST + 1
 
 
-def _finished(story: Story, version: int, kind: Kind) -> Parsed | None:
-    report = story.reports.get((version, kind.kind))
+def _finished(detail: Story, version: int, kind: Kind) -> Parsed | None:
+    report = detail.reports.get((version, kind.kind))
     if report is None or report.outcome not in _FINISHED or "findings" not in report.facts:
         return None
     return report
 
 
-def _note(names: list[str], name: str, whether: bool) -> None:  # noqa: FBT001 -- reads as a sentence
-    if whether and name not in names:
+def _note(names: list[str], name: str, condition: bool) -> None:  # noqa: FBT001 -- private helper
+    if condition and name not in names:
         names.append(name)
 
 
-def _rank(flaw: Flaw) -> int:
-    return _ORDER.get(flaw.severity, _LAST)
+def _rank(vulnerability: Flaw) -> int:
+    return _ORDER.get(vulnerability.severity, _LAST)
 
 
-def _place(flaw: Flaw) -> tuple[str, str]:
-    """Return what it is, and the file without its line, which moves with every change above it."""
-    file, _, line = flaw.where.rpartition(":")
-    return flaw.id, file if line.isdecimal() else flaw.where
+def _place(vulnerability: Flaw) -> tuple[str, str]:
+    """Return the ID and location, without the line number, which shifts between versions."""
+    file, _, line = vulnerability.where.rpartition(":")
+    return vulnerability.id, file if line.isdecimal() else vulnerability.where

@@ -1,4 +1,4 @@
-"""What holds a change request up, each thing with the page on which somebody can do something about it."""
+"""List a change request's blockers, each with a link to the page that resolves it."""
 
 from dataclasses import dataclass
 
@@ -16,46 +16,46 @@ from releases.outcomes import GateVerdict
 
 @dataclass(frozen=True)
 class Hold:
-    """One line of a notice."""
+    """A blocking reason and its link."""
 
     sentence: str
     url: str
     label: str
 
 
-def holds_of(story: Story) -> list[Hold]:
-    """Return what stands in the way of asking people."""
-    gates = {each.sentence: each for each in story.gates}
+def holds_of(detail: Story) -> list[Hold]:
+    """Return the blockers that prevent the request from being approved."""
+    gates = {gate.sentence: gate for gate in detail.gates}
     return [
         Hold(
-            sentence,
-            *(_of_gate(gates[sentence], story) if sentence in gates else _of(sentence, story)),
+            message,
+            *(_of_gate(gates[message], detail) if message in gates else _of(message, detail)),
         )
-        for sentence in story.change_request.blocking
+        for message in detail.change_request.blocking
     ]
 
 
-def _of_gate(gate: GateResult, story: Story) -> tuple[str, str]:
+def _of_gate(gate: GateResult, detail: Story) -> tuple[str, str]:
     if gate.name == KNOWN_AUTHORS:
-        return "#authors-title", "Who wrote it"
+        return "#authors-title", "View authors"
     if gate.item is None:
-        return "#gates-title", "See the gate"
+        return "#gates-title", "View gate"
     page = reverse("releases:artifact-version", args=[gate.item.artifact_version_id])
     if gate.evidence_id:
-        return f"{page}#evidence-{gate.evidence_id}", "See the report"
-    if gate.outcome == GateVerdict.INCONCLUSIVE and story.permissions.may(Permission.ADD_EVIDENCE):
-        return f"{page}#add-evidence-title", "Add it"
-    return page, f"Open {gate.item}"
+        return f"{page}#evidence-{gate.evidence_id}", "View report"
+    if gate.outcome == GateVerdict.INCONCLUSIVE and detail.permissions.may(Permission.ADD_EVIDENCE):
+        return f"{page}#add-evidence-title", "Add evidence"
+    return page, f"View {gate.item}"
 
 
-def _of(sentence: str, story: Story) -> tuple[str, str]:
-    """Return the page for what is no gate's answer."""
-    request = story.change_request
+def _of(message: str, detail: Story) -> tuple[str, str]:
+    """Return the URL and label for a blocker that is not a gate result."""
+    request = detail.change_request
     project, environment = request.project.slug, request.environment.name
-    if IS_BARRED in sentence:
-        return reverse("portal:bars"), "See what is barred"
-    if sentence.endswith(GIVE_A_ROLE):
-        return reverse("catalog:project-members", args=[project]), "Who has which role"
-    if sentence.endswith(SEAL_ANOTHER):
-        return reverse("releases:new-release", args=[project]), "Seal another release"
-    return reverse("deployments:environment", args=[project, environment]), f"Open {environment}"
+    if IS_BARRED in message:
+        return reverse("portal:bars"), "View quarantines"
+    if message.endswith(GIVE_A_ROLE):
+        return reverse("catalog:project-members", args=[project]), "View members"
+    if message.endswith(SEAL_ANOTHER):
+        return reverse("releases:new-release", args=[project]), "Create release"
+    return reverse("deployments:environment", args=[project, environment]), f"View {environment}"

@@ -1,4 +1,4 @@
-"""The one thing that comes next: a sentence for everybody, and a way to do it for whoever may."""
+"""Describe the next step of a change request, with a button for users who can take it."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -30,7 +30,7 @@ _AGAIN: Final = frozenset(
 
 @dataclass(frozen=True, kw_only=True)
 class NextStep:
-    """A notice, and perhaps a button."""
+    """A status notice with an optional action button."""
 
     tone: str
     title: str
@@ -41,63 +41,74 @@ class NextStep:
     action_label: str = ""
 
 
-def next_step(story: Story) -> NextStep:
-    """Return what comes next for this reader."""
-    state = ChangeRequestState(story.change_request.state)
+def next_step(detail: Story) -> NextStep:
+    """Return the next step for the viewer."""
+    state = ChangeRequestState(detail.change_request.state)
     step = _STEPS.get(state)
-    return step(story) if step else _checking(story)
+    return step(detail) if step else _checking(detail)
 
 
-def _checking(story: Story) -> NextStep:
-    if story.change_request.dry_run.get("result") == DryRunResult.WAITING:
+def _checking(detail: Story) -> NextStep:
+    if detail.change_request.dry_run.get("result") == DryRunResult.WAITING:
         return NextStep(
             tone="active",
-            title="The target is asked whether it would take this",
-            text="Without any effect, and before anybody is asked to sign.",
+            title="Dry run in progress",
+            text=(
+                "The deployment target validates the change before approvals are requested. "
+                "Nothing is modified."
+            ),
         )
-    return NextStep(tone="active", title="The gates are being checked", text="This takes a moment.")
+    return NextStep(
+        tone="active", title="Evaluating gates", text="This usually takes a few seconds."
+    )
 
 
-def _blocked(story: Story) -> NextStep:
-    holds = holds_of(story)
-    count = len(holds)
-    title = "One thing holds this up" if count == 1 else f"{count} things hold this up"
-    return NextStep(tone="bad", title=title, holds=holds)
+def _blocked(detail: Story) -> NextStep:
+    blockers = holds_of(detail)
+    count = len(blockers)
+    title = "1 blocker" if count == 1 else f"{count} blockers"
+    return NextStep(tone="bad", title=title, holds=blockers)
 
 
-def _awaiting(story: Story) -> NextStep:
-    if story.reader.pk in story.change_request.waiting_for:
-        text = f"{waits_for(story.change_request, story.reader)} Read what changes, then decide."
+def _awaiting(detail: Story) -> NextStep:
+    if detail.reader.pk in detail.change_request.waiting_for:
+        text = (
+            f"{waits_for(detail.change_request, detail.reader)} Review the changes, then approve "
+            "or reject the request."
+        )
         return NextStep(
-            tone="warn", title="Your signature is next", text=text,
-            action_url="#decision", action_label="Decide",
+            tone="warn", title="Needs your approval", text=text,
+            action_url="#decision", action_label="Review",
         )  # fmt: skip
-    waiting = [_who(rule) for rule in story.rules if rule["missing"]]
-    return NextStep(tone="warn", title="Waits for signatures", sentences=waiting)
+    waiting = [_who(rule) for rule in detail.rules if rule["missing"]]
+    return NextStep(tone="warn", title="Waiting for approvals", sentences=waiting)
 
 
 def _who(rule: dict[str, object]) -> str:
     eligible = rule["eligible"] if isinstance(rule["eligible"], list) else []
-    names = [str(each["name"]) for each in eligible]
-    shown = f"{', '.join(names[:4])}{' or others' if len(names) > len(names[:4]) else ''}"
-    people = " or ".join(shown.rsplit(", ", 1)) if shown else "nobody holds the role now"
-    return f"{rule['title']} needs {rule['missing']} more: {people}."
+    names = [str(approver["name"]) for approver in eligible]
+    name_list = f"{', '.join(names[:4])}{' or others' if len(names) > len(names[:4]) else ''}"
+    approvers = " or ".join(name_list.rsplit(", ", 1)) if name_list else "no eligible approvers"
+    return (
+        f"{rule['title']} needs {rule['missing']} more "
+        f"approval{'' if rule['missing'] == 1 else 's'}: {approvers}."
+    )
 
 
-def _scheduled(story: Story) -> NextStep:
-    when, held_by = story.change_request.held_until, story.change_request.held_by
-    if when is None:
-        return NextStep(tone="active", title="Everybody has signed", sentences=held_by)
-    text = f"It begins on {in_words(when)}."
-    others = held_by if when != story.change_request.not_before else []
-    return NextStep(tone="active", title="Everybody has signed", text=text, sentences=others)
+def _scheduled(detail: Story) -> NextStep:
+    starts_at, held_by = detail.change_request.held_until, detail.change_request.held_by
+    if starts_at is None:
+        return NextStep(tone="active", title="Approved and scheduled", sentences=held_by)
+    text = f"Deployment starts on {in_words(starts_at)}."
+    others = held_by if starts_at != detail.change_request.not_before else []
+    return NextStep(tone="active", title="Approved and scheduled", text=text, sentences=others)
 
 
-def _queued(story: Story) -> NextStep:
-    where = story.change_request.environment.name
-    if blocker := find_blocker(story.change_request, at=timezone.now()):
-        text = f"{where} takes one deployment at a time. Rollbacks and emergency changes go first."
-        if is_deployed_manually(story.change_request):
+def _queued(detail: Story) -> NextStep:
+    environment_name = detail.change_request.environment.name
+    if blocker := find_blocker(detail.change_request, at=timezone.now()):
+        text = f"{environment_name} runs one deployment at a time. Rollbacks and emergency changes go first."
+        if is_deployed_manually(detail.change_request):
             text += f" If CR-{blocker} has started and will not finish, report it as failed on its page."
         return NextStep(
             tone="active",
@@ -108,182 +119,196 @@ def _queued(story: Story) -> NextStep:
         )
     return NextStep(
         tone="active",
-        title="Everybody has signed",
-        text=f"It is in the queue of {where}. A worker begins by itself, one change at a time.",
+        title="Approved and queued",
+        text=(
+            f"The request is in the queue for {environment_name}. Deployments start "
+            "automatically, one at a time."
+        ),
     )
 
 
-def _barred(story: Story) -> NextStep | None:
-    """What was found to be bad after it had begun."""
-    found, where = story.parts.barred, story.change_request.environment
-    if not found or story.replaced_by is not None:
+def _barred(detail: Story) -> NextStep | None:
+    """Warn about content that was quarantined after its deployment started."""
+    reasons, environment = detail.parts.barred, detail.change_request.environment
+    if not reasons or detail.replaced_by is not None:
         return None
-    if story.change_request.state == _S.DEPLOYED:
-        place = [story.change_request.project.slug, where.name]
+    if detail.change_request.state == _S.DEPLOYED:
+        url_args = [detail.change_request.project.slug, environment.name]
         return NextStep(
-            tone="bad", title=f"What runs on {where.name} was barred since", sentences=found,
-            action_url=reverse("deployments:environment", args=place), action_label="Find the way back",
+            tone="bad", title=f"Quarantined content is deployed in {environment.name}", sentences=reasons,
+            action_url=reverse("deployments:environment", args=url_args), action_label="View rollback options",
         )  # fmt: skip
-    if story.deployment is None or story.deployment.state != DeploymentState.WAITING:
-        return None  # a worker puts back what ran before
-    undo = "Do not carry it out. If that was done already, undo it, and say that it failed."
-    return NextStep(tone="bad", title="It was barred since", sentences=[*found, undo])
+    if detail.deployment is None or detail.deployment.state != DeploymentState.WAITING:
+        return None  # A worker rolls back automatically.
+    undo = "Do not deploy this release. If you already did, roll it back and report the deployment as failed."
+    return NextStep(
+        tone="bad", title="This release contains quarantined content", sentences=[*reasons, undo]
+    )
 
 
-def _asked(story: Story) -> NextStep | None:
-    """A check that a person has to answer."""
-    if story.asked_check is None:
+def _asked(detail: Story) -> NextStep | None:
+    """Prompt for a post-deploy check that needs manual verification."""
+    if detail.asked_check is None:
         return None
-    may = may_attest(story)
+    is_allowed = may_attest(detail)
     return NextStep(
         tone="warn",
-        title=f"{story.asked_check.title.removeprefix('Check: ')}: is it good?",
-        text="It has arrived. Without a yes in time, what ran before is put back.",
-        action_url="#attest-title" if may else "",
-        action_label="Say whether it is good" if may else "",
+        title=f"Verification required: {detail.asked_check.title.removeprefix('Check: ')}",
+        text="The release is deployed. It will be rolled back unless it is verified before the timeout.",
+        action_url="#attest-title" if is_allowed else "",
+        action_label="Verify deployment" if is_allowed else "",
     )
 
 
-def _restricted_or_in_pipeline(story: Story) -> NextStep | None:
-    request, can_attest = story.change_request, may_attest(story)
+def _restricted_or_in_pipeline(detail: Story) -> NextStep | None:
+    request, can_attest = detail.change_request, may_attest(detail)
     if request.held_by:
-        advice = "It holds the environment's queue until it is deployed or reported as failed."
+        advice = "This request blocks the environment's queue until it is deployed or reported as failed."
         return NextStep(tone="bad", title="Do not deploy now", sentences=[*request.held_by, advice])
     if request.run_cleared_at is None:
         return None
     return NextStep(
         tone="active",
-        title="A pipeline run is deploying it",
+        title="A pipeline run is deploying this release",
         text="The run passed the CI gate and has not reported its result yet.",
         action_url="#attest-title" if can_attest else "",
-        action_label="Report the result" if can_attest else "",
+        action_label="Report result" if can_attest else "",
     )
 
 
-def _carried_out(story: Story) -> NextStep:
-    if first := _barred(story) or _asked(story) or _restricted_or_in_pipeline(story):
+def _carried_out(detail: Story) -> NextStep:
+    if first := _barred(detail) or _asked(detail) or _restricted_or_in_pipeline(detail):
         return first
-    deployment = story.deployment
-    if may_attest(story):
+    deployment = detail.deployment
+    if may_attest(detail):
         return NextStep(
             tone="warn",
-            title="It is yours to carry out by hand",
-            text="Everybody has signed. Do it, and say how it went.",
+            title="Ready for manual deployment",
+            text="The request is approved. Deploy the release, then report the result.",
             action_url="#attest-title",
-            action_label="Say how it went",
+            action_label="Report result",
         )
     if deployment is not None and deployment.state == DeploymentState.WAITING:
         return NextStep(
             tone="warn",
-            title="Waits for word from outside",
-            text="Whoever carries it out says how it went; the executor reports, or a person attests.",
+            title="Waiting for the deployment result",
+            text="The external system or the user who deploys the release must report the result.",
         )
     if deployment is not None and deployment.reason:
-        return NextStep(tone="bad", title="It is being put back", text=deployment.reason)
+        return NextStep(tone="bad", title="Rolling back", text=deployment.reason)
     if deployment is not None and deployment.tries:
         return NextStep(
             tone="unknown",
-            title="The target does not answer",
-            text=f"It was asked {deployment.tries} times and is asked again by itself.",
+            title="The deployment target is not responding",
+            text=f"Failed attempts: {deployment.tries}. Gatehouse retries automatically.",
         )
-    where = story.change_request.environment.name
+    environment_name = detail.change_request.environment.name
     return NextStep(
-        tone="active", title=f"On its way to {where}", text="Nothing to do: watch it arrive."
+        tone="active", title=f"Deploying to {environment_name}", text="No action is needed."
     )
 
 
-def _deployed(story: Story) -> NextStep:
-    if barred := _barred(story):
-        return barred
-    request = story.change_request
-    where = request.environment.name
-    if story.replaced_by is not None:
+def _deployed(detail: Story) -> NextStep:
+    if warning := _barred(detail):
+        return warning
+    request = detail.change_request
+    environment_name = request.environment.name
+    if detail.replaced_by is not None:
         return NextStep(
             tone="neutral",
-            title=f"It ran on {where}",
-            text=f"CR-{story.replaced_by} was carried out there since.",
-            action_url=address_of(story.replaced_by),
-            action_label=f"See CR-{story.replaced_by}",
+            title=f"Previously deployed to {environment_name}",
+            text=f"CR-{detail.replaced_by} has since replaced this deployment.",
+            action_url=address_of(detail.replaced_by),
+            action_label=f"View CR-{detail.replaced_by}",
         )
-    title = f"{request.release.version} runs on {where}"
-    return _promote(story, title) or NextStep(
-        tone="good", title=title, text="Nothing is left to do."
+    title = f"{request.release.version} is deployed to {environment_name}"
+    return _promote(detail, title) or NextStep(
+        tone="good", title=title, text="No further action is needed."
     )
 
 
-def _promote(story: Story, title: str) -> NextStep | None:
-    request = story.change_request
-    onward = next_environment(story.path, request.environment)
-    if onward is None or request.kind == ChangeKind.ROLLBACK:
+def _promote(detail: Story, title: str) -> NextStep | None:
+    request = detail.change_request
+    following = next_environment(detail.path, request.environment)
+    if following is None or request.kind == ChangeKind.ROLLBACK:
         return None
-    if story.parts.asked_onward:
+    if detail.parts.asked_onward:
         return NextStep(
-            tone="good", title=title, text=f"It is on its way to {onward.name} already.",
-            action_url=address_of(story.parts.asked_onward),
-            action_label=f"See CR-{story.parts.asked_onward}",
+            tone="good", title=title, text=f"Promotion to {following.name} is already requested.",
+            action_url=address_of(detail.parts.asked_onward),
+            action_label=f"View CR-{detail.parts.asked_onward}",
         )  # fmt: skip
-    if not leads_on(request.release_id, story.parts.runs_onward):
+    if not leads_on(request.release_id, detail.parts.runs_onward):
         return None
-    text = f"The next place on its way is {onward.name}."
-    if not story.permissions.may(Permission.SUBMIT_CHANGE, onward.pk):
+    text = f"The next environment is {following.name}."
+    if not detail.permissions.may(Permission.SUBMIT_CHANGE, following.pk):
         return NextStep(tone="good", title=title, text=text)
     return NextStep(
-        tone="good", title=title, text=text, action_label=f"Promote to {onward.name}",
-        action_url=ask_for(story, release=request.release_id, environment=onward.pk),
+        tone="good", title=title, text=text, action_label=f"Promote to {following.name}",
+        action_url=ask_for(detail, release=request.release_id, environment=following.pk),
     )  # fmt: skip
 
 
-def next_environment(path: list[Environment], here: Environment) -> Environment | None:
-    """Return the environment after this one on the promotion path."""
-    return next((each for each in path if each.position > here.position), None)
+def next_environment(path: list[Environment], current: Environment) -> Environment | None:
+    """Return the next environment in the promotion order."""
+    return next(
+        (environment for environment in path if environment.position > current.position), None
+    )
 
 
-def leads_on(release: int, there: int | None) -> bool:
-    """Return whether a release is news to the place on which ``there`` was put last: sealed after it."""
-    return there is None or release > there
+def leads_on(release: int, deployed_release: int | None) -> bool:
+    """Return whether the release was created after the one deployed in the next environment."""
+    return deployed_release is None or release > deployed_release
 
 
-def ask_for(story: Story, **wish: object) -> str:
-    """Return the form that opens a change request, filled in."""
-    page = reverse("releases:new-change-request", args=[story.change_request.project.slug])
-    return f"{page}?{urlencode(wish)}"
+def ask_for(detail: Story, **params: object) -> str:
+    """Return the URL of the new change request form, prefilled with the parameters."""
+    page = reverse("releases:new-change-request", args=[detail.change_request.project.slug])
+    return f"{page}?{urlencode(params)}"
 
 
-def _ended(story: Story) -> NextStep:
-    request = story.change_request
+def _ended(detail: Story) -> NextStep:
+    request = detail.change_request
     state = ChangeRequestState(request.state)
-    tone, title, text = _ENDINGS[state](story)
-    may = state in _AGAIN and story.permissions.may(
+    tone, title, text = _ENDINGS[state](detail)
+    is_allowed = state in _AGAIN and detail.permissions.may(
         Permission.SUBMIT_CHANGE, request.environment_id
     )
     return NextStep(
         tone=tone,
         title=title,
         text=text,
-        action_url=ask_for(story, again=request.number) if may else "",
-        action_label="Clone as new" if may else "",
+        action_url=ask_for(detail, again=request.number) if is_allowed else "",
+        action_label="Copy to new request" if is_allowed else "",
     )
 
 
-def _rejected(story: Story) -> tuple[str, str, str]:
-    no = next((each for each in reversed(story.approvals) if each.decision == "rejected"), None)
-    title = f"{no.person_name} rejected it" if no else "It was rejected"
-    said = f"“{no.comment}” " if no else ""
-    return "bad", title, f"{said}A rejection is final; a new request can be made from it."
+def _rejected(detail: Story) -> tuple[str, str, str]:
+    rejection = next(
+        (approval for approval in reversed(detail.approvals) if approval.decision == "rejected"),
+        None,
+    )
+    title = f"Rejected by {rejection.person_name}" if rejection else "Rejected"
+    quote = f"“{rejection.comment}” " if rejection else ""
+    return "bad", title, f"{quote}A rejection is final. You can copy this request to a new one."
 
 
-def _failed(story: Story) -> tuple[str, str, str]:
-    reason = story.deployment.reason if story.deployment else ""
-    return "bad", "It failed: a definite no", reason
+def _failed(detail: Story) -> tuple[str, str, str]:
+    reason = detail.deployment.reason if detail.deployment else ""
+    return "bad", "Deployment failed", reason
 
 
-def _errored(story: Story) -> tuple[str, str, str]:
-    reason = story.deployment.reason if story.deployment else ""
-    return "unknown", "It ended without a result", f"Nobody could tell how it went. {reason}"
+def _errored(detail: Story) -> tuple[str, str, str]:
+    reason = detail.deployment.reason if detail.deployment else ""
+    return (
+        "unknown",
+        "Deployment result unknown",
+        f"Gatehouse could not determine the result. {reason}",
+    )
 
 
-def _why_it_ended(story: Story) -> str:
-    return story.deployment.reason if story.deployment else ""
+def _why_it_ended(detail: Story) -> str:
+    return detail.deployment.reason if detail.deployment else ""
 
 
 _ENDINGS: Final[dict[ChangeRequestState, Callable[[Story], tuple[str, str, str]]]] = {
@@ -291,14 +316,14 @@ _ENDINGS: Final[dict[ChangeRequestState, Callable[[Story], tuple[str, str, str]]
     _S.FAILED: _failed,
     _S.ERRORED: _errored,
     _S.ROLLED_BACK: lambda _: (
-        "warn", "It was rolled back", "A release that was verified here before was put back.",
+        "warn", "Rolled back", "A previously verified release was restored.",
     ),
     _S.EXPIRED: lambda _: (
-        "neutral", "It ran out", "Nobody rejected it: its time was over before everybody had signed.",
+        "neutral", "Expired", "The request expired before it received all required approvals.",
     ),
-    _S.WITHDRAWN: lambda _: ("neutral", "It was withdrawn", "Nothing was carried out."),
-    _S.SUPERSEDED: lambda _: ("neutral", "A newer request took its place", ""),
-    _S.ABORTED_BY_FREEZE: lambda story: ("warn", "A freeze stopped it", _why_it_ended(story)),
+    _S.WITHDRAWN: lambda _: ("neutral", "Withdrawn", "Nothing was deployed."),
+    _S.SUPERSEDED: lambda _: ("neutral", "Superseded by a newer request", ""),
+    _S.ABORTED_BY_FREEZE: lambda detail: ("warn", "Stopped by a freeze", _why_it_ended(detail)),
 }  # fmt: skip
 
 _STEPS: Final[dict[ChangeRequestState, Callable[[Story], NextStep]]] = {

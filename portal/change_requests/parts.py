@@ -1,4 +1,4 @@
-"""A change request with all that belongs to it, read by one hand-written statement (``story.sql``)."""
+"""Load a change request and its related rows with a single SQL query (``detail.sql``)."""
 
 from dataclasses import dataclass
 from pathlib import Path
@@ -35,7 +35,7 @@ _ACCOUNT: Final = """json_build_object(
     'full_name', u.full_name, 'kind', u.kind, 'pseudonym', u.pseudonym, 'is_active', u.is_active
 )"""
 _STORY: Final = (
-    (Path(__file__).parent / "story.sql")
+    (Path(__file__).parent / "detail.sql")
     .read_text(encoding="utf-8")
     .format(
         account=_ACCOUNT,
@@ -48,26 +48,27 @@ _UNDER_WAY: Final = [str(state) for state in UNDER_WAY]
 
 @dataclass(frozen=True)
 class Parts:
-    """What the statement answered.
+    """The result of the query.
 
     Attributes:
-        gates: the present outcomes, in the order of the policy.
-        approvals: every signature, also those that no longer count; oldest first.
-        deployment: the last attempt to carry it out, and its steps.
-        replaced_by: the change request that was carried out here after this one, if one was.
-        taken_back_by: the rollback of this one, if one was asked for.
-        takes_back: the change request whose rollback this is, if it is one.
-        path: the project's environments in the order of promotion.
-        runs_onward: the release that was put last on the next environment there, if it is deployed here.
-        asked_onward: the change request that asks for this release there already.
-        astray: of what runs there otherwise than approved, by artifact, how it does.
-        comments: what people said to each other, oldest first.
-        review: what an emergency change owes afterwards.
-        barred: what of it was found to be bad since it began, each with the reason.
-        repositories: of the project, whose forges are asked what a change brings.
-        overrides: who let it through what the calendar held against it.
-        permissions: what the reader may do in the project.
-        last_event: the newest event's id; 0 when nothing was recorded.
+        gates: The current gate results, in policy order.
+        approvals: All approvals and rejections, including invalidated ones, oldest first.
+        deployment: The latest deployment attempt.
+        replaced_by: The number of the request deployed to this environment after this one.
+        rolled_back_by: The number of the request that rolls this one back.
+        rolls_back: The number of the request that this one rolls back.
+        environments: The project's environments in promotion order.
+        next_deployed_release_id: The latest release in the next environment, once this request
+            is deployed.
+        next_request_number: An existing request for this release in the next environment.
+        drift: Descriptions of drift in the environment, by artifact name.
+        comments: The discussion, oldest first.
+        review: The post-incident review of an emergency change.
+        quarantine_messages: Content quarantined since the deployment started, with the reasons.
+        repositories: The project's connected Git repositories.
+        overrides: The request's overrides of calendar restrictions.
+        permissions: The viewer's permissions in the project.
+        last_event: The ID of the latest audit event, or 0.
     """
 
     change_request: ChangeRequest
@@ -92,97 +93,101 @@ class Parts:
     last_event: int
 
 
-def read(number: int, reader: User) -> Parts | None:
-    """Return a change request that the reader may see."""
-    asked = {"number": number, "under_way": _UNDER_WAY}
-    rows = rows_of(_STORY, visibility_parameters(reader) | asked)
-    return _parts(orjson.loads(rows[0][0]), reader) if rows else None
+def read(number: int, user: User) -> Parts | None:
+    """Load a change request, or return None if it is not visible to the user."""
+    params = {"number": number, "under_way": _UNDER_WAY}
+    rows = rows_of(_STORY, visibility_parameters(user) | params)
+    return _parts(orjson.loads(rows[0][0]), user) if rows else None
 
 
-def _parts(stored: dict[str, Any], reader: User) -> Parts:
-    project = made(Project, stored["project"])
-    path = [made(Environment, each, project=project) for each in stored["path"] or ()]
-    request = _request(stored, project, path)
-    items = [_item(each, request.release) for each in stored["items"] or ()]
-    attempt, onward = stored["attempt"] or {}, stored["onward"] or {}
+def _parts(data: dict[str, Any], user: User) -> Parts:
+    project = made(Project, data["project"])
+    environments = [made(Environment, row, project=project) for row in data["path"] or ()]
+    request = _request(data, project, environments)
+    items = [_item(row, request.release) for row in data["items"] or ()]
+    attempt, next_environment_data = data["attempt"] or {}, data["onward"] or {}
     deployment = made(Deployment, attempt["deployment"]) if attempt else None
     return Parts(
         change_request=request,
         items=items,
-        gates=[_gate(each, items) for each in stored["gates"] or ()],
+        gates=[_gate(row, items) for row in data["gates"] or ()],
         approvals=[
-            made(Approval, each["approval"], person=made(User, each["person"]))
-            for each in stored["approvals"] or ()
+            made(Approval, row["approval"], person=made(User, row["person"]))
+            for row in data["approvals"] or ()
         ],
         deployment=deployment,
-        steps=[made(DeploymentStep, each) for each in attempt.get("steps") or ()],
+        steps=[made(DeploymentStep, row) for row in attempt.get("steps") or ()],
         replaced_by=attempt.get("replaced_by"),
-        taken_back_by=stored["taken_back_by"],
-        takes_back=stored["takes_back"],
-        path=path,
-        runs_onward=onward.get("runs"),
-        asked_onward=onward.get("asked"),
-        barred=stored["barred"] or [],
-        astray=stored["astray"] or {},
-        comments=[_comment(each, request) for each in stored["comments"] or ()],
-        review=_review(stored["review"]) if stored["review"] else None,
-        repositories=[made(Repository, each) for each in stored["repositories"] or ()],
+        taken_back_by=data["taken_back_by"],
+        takes_back=data["takes_back"],
+        path=environments,
+        runs_onward=next_environment_data.get("runs"),
+        asked_onward=next_environment_data.get("asked"),
+        barred=data["barred"] or [],
+        astray=data["astray"] or {},
+        comments=[_comment(row, request) for row in data["comments"] or ()],
+        review=_review(data["review"]) if data["review"] else None,
+        repositories=[made(Repository, row) for row in data["repositories"] or ()],
         overrides=[
-            made(Override, each["override"], given_by=made(User, each["person"]))
-            for each in stored["overrides"] or ()
+            made(Override, row["override"], given_by=made(User, row["person"]))
+            for row in data["overrides"] or ()
         ],
-        permissions=permissions_of(stored["permissions"], reader),
-        last_event=stored["last_event"] or 0,
+        permissions=permissions_of(data["permissions"], user),
+        last_event=data["last_event"] or 0,
     )
 
 
-def _request(stored: dict[str, Any], project: Project, path: list[Environment]) -> ChangeRequest:
-    row = stored["change_request"]
-    sealed_by = made(User, stored["sealed_by"])
-    version = stored["policy_version"]
+def _request(
+    data: dict[str, Any], project: Project, environments: list[Environment]
+) -> ChangeRequest:
+    row = data["change_request"]
+    creator = made(User, data["sealed_by"])
+    version = data["policy_version"]
     return made(
         ChangeRequest,
         row,
         project=project,
-        environment=next(each for each in path if each.pk == row["environment_id"]),
-        release=made(Release, stored["release"], project=project, sealed_by=sealed_by),
-        requested_by=made(User, stored["requested_by"]),
-        statement=made(Statement, stored["statement"]) if stored["statement"] else None,
-        policy_version=made(PolicyVersion, version, policy=made(Policy, stored["policy"]))
+        environment=next(
+            environment for environment in environments if environment.pk == row["environment_id"]
+        ),
+        release=made(Release, data["release"], project=project, sealed_by=creator),
+        requested_by=made(User, data["requested_by"]),
+        statement=made(Statement, data["statement"]) if data["statement"] else None,
+        policy_version=made(PolicyVersion, version, policy=made(Policy, data["policy"]))
         if version
         else None,
     )
 
 
-def _comment(stored: dict[str, Any], request: ChangeRequest) -> Comment:
+def _comment(data: dict[str, Any], request: ChangeRequest) -> Comment:
     return made(
         Comment,
-        stored["comment"],
+        data["comment"],
         change_request=request,
-        written_by=made(User, stored["written_by"]),
-        person=made(User, stored["person"]) if stored["person"] else None,
-        role=made(Role, stored["role"]) if stored["role"] else None,
+        written_by=made(User, data["written_by"]),
+        person=made(User, data["person"]) if data["person"] else None,
+        role=made(Role, data["role"]) if data["role"] else None,
     )
 
 
-def _review(stored: dict[str, Any]) -> Review:
-    people = {name: made(User, stored[name]) for name in ("owner", "reviewed_by") if stored[name]}
-    return made(Review, stored["review"], **people)
+def _review(data: dict[str, Any]) -> Review:
+    users = {name: made(User, data[name]) for name in ("owner", "reviewed_by") if data[name]}
+    return made(Review, data["review"], **users)
 
 
-def _item(stored: dict[str, Any], release: Release) -> ReleaseItem:
-    artifact = made(Artifact, stored["artifact"], project=release.project)
-    version = made(ArtifactVersion, stored["version"], artifact=artifact)
-    return made(ReleaseItem, stored["item"], release=release, artifact_version=version)
+def _item(data: dict[str, Any], release: Release) -> ReleaseItem:
+    artifact = made(Artifact, data["artifact"], project=release.project)
+    version = made(ArtifactVersion, data["version"], artifact=artifact)
+    return made(ReleaseItem, data["item"], release=release, artifact_version=version)
 
 
-def _gate(stored: dict[str, Any], items: list[ReleaseItem]) -> GateResult:
-    result = made(GateResult, stored["gate"])
-    result.evidence = made(Evidence, stored["evidence"]) if stored["evidence"] else None
-    result.uploader_names = stored["uploader_names"]
-    if stored["waiver"]:
-        result.waiver = made(Waiver, stored["waiver"], waived_by=made(User, stored["waived_by"]))
-    about = next((each for each in items if each.pk == result.item_id), None)
-    if about is not None:
-        result.item = about
+def _gate(data: dict[str, Any], items: list[ReleaseItem]) -> GateResult:
+    result = made(GateResult, data["gate"])
+    result.evidence = made(Evidence, data["evidence"]) if data["evidence"] else None
+    result.uploader_names = data["uploader_names"]
+    if data["waiver"]:
+        result.waiver = made(Waiver, data["waiver"], waived_by=made(User, data["waived_by"]))
+    item = next((candidate for candidate in items if candidate.pk == result.item_id), None)
+    if item is not None:
+        result.item = item
     return result

@@ -1,4 +1,4 @@
-"""How far it is: the phases in one line, the steps of the deployment, and what happened in order."""
+"""Build the progress bar, deployment steps and timeline of a change request."""
 
 from dataclasses import dataclass
 from typing import Final
@@ -28,7 +28,7 @@ _UNTIL: Final = {
     _S.APPROVED: 3, _S.SCHEDULED: 3, _S.QUEUED: 3, _S.DEPLOYING: 3, _S.VERIFYING: 4,
     _S.DEPLOYED: 5, _S.ROLLED_BACK: 5,
 }  # fmt: skip
-"""The phase that a state is in; those before it are done."""
+"""The index of each state's phase. Earlier phases are complete."""
 
 _LOOK: Final = {
     _S.SUBMITTED: "running", _S.CHECKING: "running", _S.BLOCKED: "failed",
@@ -49,7 +49,7 @@ _STEP: Final = {
 
 @dataclass(frozen=True, kw_only=True)
 class Phase:
-    """One place of ``components/phases.html``."""
+    """A phase in ``components/phases.html``."""
 
     name: str
     state: str
@@ -58,7 +58,7 @@ class Phase:
 
 @dataclass(frozen=True, kw_only=True)
 class Step:
-    """One line of ``components/steps.html``."""
+    """A row in ``components/steps.html``."""
 
     name: str
     state: str
@@ -66,53 +66,53 @@ class Step:
     seconds: int | None = None
 
 
-def phases_of(story: Story) -> tuple[Phase, ...]:
-    """Return the whole way, with what is done, what is going on and where it ended."""
-    state = ChangeRequestState(story.change_request.state)
-    here = _here(story, state)
-    details = _details(story)
+def phases_of(detail: Story) -> tuple[Phase, ...]:
+    """Return all phases with their status."""
+    state = ChangeRequestState(detail.change_request.state)
+    current_index = _here(detail, state)
+    captions = _details(detail)
     return tuple(
-        Phase(name=name, state=_phase(position, here, state), detail=details[position])
+        Phase(name=name, state=_phase(position, current_index, state), detail=captions[position])
         for position, name in enumerate(_NAMES)
     )
 
 
-def steps_of(story: Story) -> list[Step]:
-    """Return the steps of the last attempt."""
-    deployment = story.deployment
-    return [_step(each, deployment) for each in story.steps] if deployment else []
+def steps_of(detail: Story) -> list[Step]:
+    """Return the steps of the latest deployment attempt."""
+    deployment = detail.deployment
+    return [_step(step, deployment) for step in detail.steps] if deployment else []
 
 
-def entries_of(story: Story) -> list[Entry]:
-    """Return what happened, oldest first."""
-    may_read_log = story.permissions.may(Permission.VIEW_AUDIT)
+def entries_of(detail: Story) -> list[Entry]:
+    """Return the timeline entries, oldest first."""
+    may_read_log = detail.permissions.may(Permission.VIEW_AUDIT)
     return [
         entry_of(event, number=event.stream_seq, may_read_log=may_read_log)
-        for event in story.events
+        for event in detail.events
     ]
 
 
-def said(story: Story) -> str:
-    """Return one sentence for those who hear the page instead of seeing it."""
-    state = ChangeRequestState(story.change_request.state).label
-    running = next((each for each in story.steps if each.state == StepState.RUNNING), None)
+def said(detail: Story) -> str:
+    """Return the status message for screen readers."""
+    state = ChangeRequestState(detail.change_request.state).label
+    running = next((step for step in detail.steps if step.state == StepState.RUNNING), None)
     return f"{state}: {running.title}" if running else state
 
 
-def _here(story: Story, state: ChangeRequestState) -> int:
-    """Return the phase in which it is, or in which it ended."""
+def _here(detail: Story, state: ChangeRequestState) -> int:
+    """Return the index of the current phase, or of the phase in which the request ended."""
     if state in _UNTIL:
         return _UNTIL[state]
-    if story.deployment is None:
-        return 2 if story.gates and not _holding(story) else 1
-    reached = [each.verb for each in story.steps if each.state == StepState.FAILED]
-    return 4 if StepVerb.VERIFY in reached else 3
+    if detail.deployment is None:
+        return 2 if detail.gates and not _holding(detail) else 1
+    failed_verbs = [step.verb for step in detail.steps if step.state == StepState.FAILED]
+    return 4 if StepVerb.VERIFY in failed_verbs else 3
 
 
-def _phase(position: int, here: int, state: ChangeRequestState) -> str:
-    if position < here:
+def _phase(position: int, current_index: int, state: ChangeRequestState) -> str:
+    if position < current_index:
         return "done"
-    if position > here:
+    if position > current_index:
         return "waiting" if state in _LOOK and state not in _ENDED else "skipped"
     return _LOOK.get(state, "skipped")
 
@@ -120,26 +120,25 @@ def _phase(position: int, here: int, state: ChangeRequestState) -> str:
 _ENDED: Final = frozenset({_S.REJECTED, _S.FAILED, _S.ERRORED})
 
 
-def _details(story: Story) -> list[str]:
-    request = story.change_request
-    holding = _holding(story)
-    verb = "holds" if holding == 1 else "hold"
-    checks = f"{holding} {verb} it up" if holding else f"{len(story.gates)} let it through"
-    waits = {
+def _details(detail: Story) -> list[str]:
+    request = detail.change_request
+    failed_count = _holding(detail)
+    checks = f"{failed_count} failed" if failed_count else f"{len(detail.gates)} passed"
+    wait_labels = {
         _S.SCHEDULED: f"not before {in_words(request.not_before)}" if request.not_before else "",
-        _S.QUEUED: "in the queue",
+        _S.QUEUED: "queued",
     }  # fmt: skip
     return [
         f"by {request.requested_by.display_name}",
-        checks if story.gates else "",
-        signatures_in_words(story) if story.rules else "",
-        waits.get(ChangeRequestState(request.state), ""),
+        checks if detail.gates else "",
+        signatures_in_words(detail) if detail.rules else "",
+        wait_labels.get(ChangeRequestState(request.state), ""),
         "",
     ]
 
 
-def _holding(story: Story) -> int:
-    return sum(not GateVerdict(result.outcome).lets_through for result in story.gates)
+def _holding(detail: Story) -> int:
+    return sum(not GateVerdict(result.outcome).lets_through for result in detail.gates)
 
 
 def _step(step: DeploymentStep, deployment: Deployment) -> Step:

@@ -1,4 +1,4 @@
-"""Gates and approval rules as the page shows them."""
+"""Build the gate and approval rule rows of the change request page."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -26,7 +26,7 @@ _ORDER: Final = {
 
 @dataclass(frozen=True, kw_only=True)
 class ReportLine:
-    """One of several reports that a gate judged together."""
+    """One of several reports that a gate evaluated together."""
 
     name: str
     outcome: str
@@ -36,7 +36,7 @@ class ReportLine:
 
 @dataclass(frozen=True, kw_only=True)
 class GateRow:
-    """One row of ``components/gate_row.html``."""
+    """A row in ``components/gate_row.html``."""
 
     name: str
     outcome: str
@@ -55,7 +55,7 @@ class GateRow:
 
 @dataclass(frozen=True, kw_only=True)
 class Signature:
-    """One line of ``components/signature.html``."""
+    """An approval or rejection in ``components/signature.html``."""
 
     name: str
     decision: str
@@ -66,7 +66,7 @@ class Signature:
 
 @dataclass(frozen=True, kw_only=True)
 class Excluded:
-    """Somebody who holds the role and may not sign, and why."""
+    """A user who has the required role but cannot approve, and the reason."""
 
     name: str
     reason: str
@@ -74,7 +74,7 @@ class Excluded:
 
 @dataclass(frozen=True, kw_only=True)
 class RuleRow:
-    """One row of ``components/rule_row.html``."""
+    """A row in ``components/rule_row.html``."""
 
     name: str
     required: int
@@ -86,72 +86,71 @@ class RuleRow:
     excluded: list[Excluded] = field(default_factory=list)
 
 
-def gates_of(story: Story) -> list[GateRow]:
-    """Return the gates, those that hold things up first."""
-    return gate_rows(story.gates, story.policy, story.change_request.release)
+def gates_of(detail: Story) -> list[GateRow]:
+    """Return the change request's gate rows, blocking gates first."""
+    return gate_rows(detail.gates, detail.policy, detail.change_request.release)
 
 
 def gate_rows(
-    found: Sequence[GateResult], policy: Policy | None, release: Release
+    gate_results: Sequence[GateResult], policy: Policy | None, release: Release
 ) -> list[GateRow]:
-    """Return what gates said, those that hold things up first."""
-    asked = {gate.name: gate for gate in policy.gates} if policy else {}
+    """Return a row for each gate result, blocking gates first."""
+    gates_by_name = {gate.name: gate for gate in policy.gates} if policy else {}
     results = sorted(
-        found, key=lambda result: (_ORDER[GateVerdict(result.outcome)], result.position)
+        gate_results, key=lambda result: (_ORDER[GateVerdict(result.outcome)], result.position)
     )
     rows = []
     for result in results:
-        gate = asked.get(result.name)
+        gate = gates_by_name.get(result.name)
         title = (gate.title if gate else "") or result.name[:1].upper() + result.name[1:]
         expression = gate.expression if gate else ""
         rows.append(_gate(result, title, expression, release))
     return rows
 
 
-def gates_in_words(story: Story) -> str:
-    """Return how many let it through."""
-    good = sum(GateVerdict(result.outcome).lets_through for result in story.gates)
-    return f"{good} of {len(story.gates)} let it through"
+def gates_in_words(detail: Story) -> str:
+    """Summarize how many gates passed."""
+    passed_count = sum(GateVerdict(result.outcome).lets_through for result in detail.gates)
+    return f"{passed_count} of {len(detail.gates)} passed"
 
 
-def rules_of(story: Story) -> list[RuleRow]:
-    """Return the rules with who signed, who may, and who may not and why."""
-    standing = {
-        each.person.username: each
-        for each in story.approvals
-        if each.voided_at is None and each.decision == ApprovalDecision.APPROVED
+def rules_of(detail: Story) -> list[RuleRow]:
+    """Return the approval rules with their approvals, eligible approvers and excluded users."""
+    valid_approvals = {
+        approval.person.username: approval
+        for approval in detail.approvals
+        if approval.voided_at is None and approval.decision == ApprovalDecision.APPROVED
     }
-    return rule_rows(story.rules, standing)
+    return rule_rows(detail.rules, valid_approvals)
 
 
 def rule_rows(
-    rules: Sequence[Mapping[str, Any]], standing: Mapping[str, Approval]
+    rules: Sequence[Mapping[str, Any]], valid_approvals: Mapping[str, Approval]
 ) -> list[RuleRow]:
-    """Return the rules with the signatures that stand, by user name."""
-    return [_rule(rule, standing) for rule in rules]
+    """Return a row for each rule, given the valid approvals by username."""
+    return [_rule(rule, valid_approvals) for rule in rules]
 
 
-def other_signatures(story: Story) -> list[Signature]:
-    """Return the decisions that stand under no rule: rejections, voided and surplus signatures."""
-    counted = {each["username"] for rule in story.rules for each in rule["signed_by"]}
+def other_signatures(detail: Story) -> list[Signature]:
+    """Return reviews that count toward no rule: rejections, and invalidated or extra approvals."""
+    counted = {approver["username"] for rule in detail.rules for approver in rule["signed_by"]}
     return [
-        signature_of(each)
-        for each in story.approvals
-        if each.voided_at
-        or each.decision == ApprovalDecision.REJECTED
-        or each.person.username not in counted
+        signature_of(approval)
+        for approval in detail.approvals
+        if approval.voided_at
+        or approval.decision == ApprovalDecision.REJECTED
+        or approval.person.username not in counted
     ]
 
 
-def signatures_in_words(story: Story) -> str:
-    """Return how many signatures there are of those that are needed."""
-    given = sum(rule["given"] for rule in story.rules)
-    required = sum(rule["required"] for rule in story.rules)
-    return f"{given} of {required} {'signature' if required == 1 else 'signatures'}"
+def signatures_in_words(detail: Story) -> str:
+    """Summarize the given and required approvals."""
+    given = sum(rule["given"] for rule in detail.rules)
+    required = sum(rule["required"] for rule in detail.rules)
+    return f"{given} of {required} {'approval' if required == 1 else 'approvals'}"
 
 
 def signature_of(approval: Approval) -> Signature:
-    """Return one decision as the page shows it."""
     return Signature(
         name=approval.person_name,
         decision=approval.decision,
@@ -164,15 +163,15 @@ def signature_of(approval: Approval) -> Signature:
 def _voided(approval: Approval) -> str:
     if not approval.voided_at:
         return ""
-    why = approval.void_reason or "it no longer counts"
-    return f"{why[:1].upper()}{why[1:]}."
+    reason = approval.void_reason or "no longer valid"
+    return f"{reason[:1].upper()}{reason[1:]}."
 
 
 def _gate(result: GateResult, title: str, expression: str, release: Release) -> GateRow:
-    about = f" · {result.item}" if result.item else ""
+    item_suffix = f" · {result.item}" if result.item else ""
     evidence = result.evidence
     return GateRow(
-        name=f"{title}{about}",
+        name=f"{title}{item_suffix}",
         outcome=result.outcome,
         detail=result.detail,
         remedy=result.satisfied_by,
@@ -185,12 +184,12 @@ def _gate(result: GateResult, title: str, expression: str, release: Release) -> 
         evidence_label=name_of(evidence.kind) if evidence else str(result.item or ""),
         reports=[
             ReportLine(
-                name=each["name"],
-                outcome=each["outcome"],
-                summary=each["summary"],
-                url=_address(each["id"], each["artifact_version"], release),
+                name=report["name"],
+                outcome=report["outcome"],
+                summary=report["summary"],
+                url=_address(report["id"], report["artifact_version"], release),
             )
-            for each in result.reports
+            for report in result.reports
         ],
         uploaded_by=result.uploader_names,
         **(_waiver(result.waiver) if result.waiver else {}),
@@ -198,7 +197,7 @@ def _gate(result: GateResult, title: str, expression: str, release: Release) -> 
 
 
 def _where_to_add_it(result: GateResult) -> str:
-    """Return the page on which a missing report is added; nothing where no version is to blame."""
+    """Return the URL for uploading missing evidence, if the gate applies to an artifact version."""
     if result.item is None or result.outcome != GateVerdict.INCONCLUSIVE:
         return ""
     page = reverse("releases:artifact-version", args=[result.item.artifact_version_id])
@@ -210,7 +209,9 @@ def _waiver(waiver: Waiver) -> dict[str, Any]:
     return {
         "waived_by": waiver.waived_by.display_name,
         "waived_until": waiver.expires_at,
-        "waived_because": f"{waiver.reason} Instead: {control}" if control else waiver.reason,
+        "waived_because": f"{waiver.reason} Compensating control: {control}"
+        if control
+        else waiver.reason,
         "waiver_url": reverse("releases:waiver", args=[waiver.pk]),
     }
 
@@ -223,28 +224,28 @@ def _address(report: int, artifact_version: int | None, release: Release) -> str
     return f"{page}#evidence-{report}"
 
 
-def _rule(rule: Mapping[str, Any], standing: Mapping[str, Approval]) -> RuleRow:
-    names = [each["username"] for each in rule["signed_by"]]
-    signed = [standing[name] for name in names if name in standing]
+def _rule(rule: Mapping[str, Any], valid_approvals: Mapping[str, Approval]) -> RuleRow:
+    names = [entry["username"] for entry in rule["signed_by"]]
+    approvals = [valid_approvals[name] for name in names if name in valid_approvals]
     return RuleRow(
         name=rule["title"],
         required=rule["required"],
         given=rule["given"],
         missing=rule["missing"],
         eligible=[
-            _with_absence(each)
-            for each in sorted(rule["eligible"], key=lambda each: "away_until" in each)
+            _with_absence(entry)
+            for entry in sorted(rule["eligible"], key=lambda entry: "away_until" in entry)
         ],
-        signatures=[signature_of(each) for each in signed],
+        signatures=[signature_of(entry) for entry in approvals],
         excluded=[
-            Excluded(name=each["name"], reason=f"{each['why'][:1].upper()}{each['why'][1:]}.")
-            for each in rule["excluded"]
+            Excluded(name=entry["name"], reason=f"{entry['why'][:1].upper()}{entry['why'][1:]}.")
+            for entry in rule["excluded"]
         ],
     )
 
 
-def _with_absence(person: Mapping[str, str]) -> str:
-    """Return the name, and until when somebody is away."""
-    if "away_until" not in person:
-        return person["name"]
-    return f"{person['name']} (away until {in_words(datetime.fromisoformat(person['away_until']))})"
+def _with_absence(approver: Mapping[str, str]) -> str:
+    """Return the approver's name and, if they are absent, their return date."""
+    if "away_until" not in approver:
+        return approver["name"]
+    return f"{approver['name']} (away until {in_words(datetime.fromisoformat(approver['away_until']))})"

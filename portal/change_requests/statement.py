@@ -1,4 +1,4 @@
-"""The statement in words: everything that a signature covers, member by member."""
+"""Format the approval statement for display, field by field."""
 
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime
@@ -15,15 +15,15 @@ from releases.statement import reports_behind
 Members = list[tuple[str, str]]
 
 
-def statement_in_words(story: Story) -> Members:
-    """Return ``(what, how it stands in the statement)``; empty before the first evaluation."""
-    statement = story.change_request.statement
+def statement_in_words(detail: Story) -> Members:
+    """Return ``(label, value)`` pairs, or an empty list before the first evaluation."""
+    statement = detail.change_request.statement
     return list(_members(statement.document)) if statement else []
 
 
-def statement_as_json(story: Story) -> str:
-    """Return the document itself, indented for reading; what is hashed has no spaces."""
-    statement = story.change_request.statement
+def statement_as_json(detail: Story) -> str:
+    """Return the statement as indented JSON. The hashed form has no whitespace."""
+    statement = detail.change_request.statement
     if statement is None:
         return ""
     return orjson.dumps(
@@ -35,48 +35,44 @@ def _members(document: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
     release, environment = document["release"], document["environment"]
     yield (
         "Release",
-        f"{release['version']} of {document['project']}, content {release['content_digest']}",
+        f"{release['version']} of {document['project']}, content digest {release['content_digest']}",
     )
     yield "Environment", f"{environment['name']}, {environment['tier']}"
-    yield "How it is reached", target_in_words(document["target"])
+    yield "Deployment target", target_in_words(document["target"])
     policy = document["policy"]
     yield (
         "Policy",
         f"{policy['name']} version {policy['version']}, {policy['digest']}"
         if policy
-        else "none in force",
+        else "no active policy",
     )
     for baseline in document.get("baselines", ()):
         yield (
             f"Baseline {baseline['name']}",
             f"version {baseline['version']}, {baseline['digest']}",
         )
-    yield "Kind of change", document["kind"]
-    yield "Not before", _begins(document["not_before"])
+    yield "Change type", document["kind"]
+    yield "Earliest start", _begins(document["not_before"])
     yield from filled_in(document, besides=("kind", "not_before"))
     if "standard" in document:
-        against = " ".join(document["standard"]["against"])
-        yield "Standard change", f"no: {against}" if against else "yes, nobody has to sign"
-    if "running" in document:  # statements of old do not say it
-        yield "What runs there", _running(document["running"])
+        violations = " ".join(document["standard"]["against"])
+        yield "Standard change", f"no: {violations}" if violations else "yes, no approval required"
+    if "running" in document:  # Missing from older statements.
+        yield "Deployed versions", _running(document["running"])
     for gate in document["gates"]:
-        about = f" for {gate['item']}" if gate["item"] else ""
+        item_suffix = f" for {gate['item']}" if gate["item"] else ""
         reports = ", ".join(reports_behind(gate))
-        evidence = f", read from {reports}" if reports else ""
-        yield f"Gate {gate['gate']}{about}", f"{gate['outcome']}{evidence}"
+        evidence = f", evidence {reports}" if reports else ""
+        yield f"Gate {gate['gate']}{item_suffix}", f"{gate['outcome']}{evidence}"
 
 
 def _running(running: Iterable[Mapping[str, Any]]) -> str:
-    named = [
-        f"{each['artifact']} {each['version']}{'' if each.get('certain', True) else ' (not certain)'}"
-        for each in running
+    labels = [
+        f"{entry['artifact']} {entry['version']}{'' if entry.get('certain', True) else ' (state unknown)'}"
+        for entry in running
     ]
-    return ", ".join(named) or "nothing of this release"
+    return ", ".join(labels) or "no artifact of this release is deployed"
 
 
 def _begins(not_before: str | None) -> str:
-    return (
-        in_words(datetime.fromisoformat(not_before))
-        if not_before
-        else "as soon as everybody has signed"
-    )
+    return in_words(datetime.fromisoformat(not_before)) if not_before else "as soon as approved"

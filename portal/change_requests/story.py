@@ -1,4 +1,4 @@
-"""Everything that one page of a change request reads, in a constant number of queries."""
+"""Load the data of the change request page in a constant number of queries."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -27,116 +27,123 @@ from releases.states import UNDER_WAY
 
 @dataclass
 class Story:
-    """A change request and what belongs to it; what is not in its parts is read when it is asked for."""
+    """A change request as one user sees it. Data beyond the main query is loaded lazily."""
 
     parts: Parts
     reader: User
 
     @classmethod
-    def of(cls, number: int, reader: User) -> "Story | None":
-        """Return the story of a change request that the reader may see."""
-        parts = read(number, reader)
-        return cls(parts, reader) if parts else None
+    def of(cls, number: int, viewer: User) -> "Story | None":
+        """Load a change request, or return None if it is not visible to the user."""
+        data = read(number, viewer)
+        return cls(data, viewer) if data else None
 
     @property
     def change_request(self) -> ChangeRequest:
-        """Whose story it is."""
         return self.parts.change_request
 
     @property
     def is_under_way(self) -> bool:
-        """Whether the page has something to wait for."""
-        is_to_take_back = self.deployment is not None and self.deployment.is_to_take_back
-        return self.change_request.state in UNDER_WAY or is_to_take_back
+        """Whether the request can still change state, so the page should poll."""
+        is_rollback_pending = self.deployment is not None and self.deployment.is_to_take_back
+        return self.change_request.state in UNDER_WAY or is_rollback_pending
 
     @property
     def items(self) -> list[ReleaseItem]:
-        """What is in the release, by the artifacts' names."""
+        """The release's items, ordered by artifact name."""
         return self.parts.items
 
     @cached_property
     def commits(self) -> Commits:
-        """The commits between what runs there and the release; one query, two more where a forge is asked."""
-        runs = {name: each.version_id for name, each in self.now.by_artifact.items()}
-        built = [
-            (item.artifact_version, runs.get(item.artifact_version.artifact.name))
+        """The commits between the deployed versions and the release.
+
+        Runs one query, and two more if a Git provider is connected.
+        """
+        deployed_ids = {
+            name: deployed.version_id for name, deployed in self.now.by_artifact.items()
+        }
+        version_pairs = [
+            (item.artifact_version, deployed_ids.get(item.artifact_version.artifact.name))
             for item in self.items
             if item.artifact_version.artifact.kind not in TRAINED
         ]
-        sent = commits_between(built)
+        commits = commits_between(version_pairs)
         return (
-            with_forge_details(sent, built, self.parts.repositories)
+            with_forge_details(commits, version_pairs, self.parts.repositories)
             if self.parts.repositories
-            else sent
+            else commits
         )
 
     @property
     def gates(self) -> list[GateResult]:
-        """The gates' present outcomes."""
         return self.parts.gates
 
     @property
     def approvals(self) -> list[Approval]:
-        """Every signature, also those that no longer count; oldest first."""
+        """All approvals and rejections, including invalidated ones, oldest first."""
         return self.parts.approvals
 
     @cached_property
     def events(self) -> list[Event]:
-        """What happened, oldest first, with sentences."""
+        """The audit events with their descriptions, oldest first."""
         return newest_of(self.change_request.audit_stream)
 
     @property
     def last_event(self) -> int:
-        """The newest event's id; 0 when nothing was recorded."""
+        """The ID of the latest audit event, or 0."""
         if "events" in self.__dict__:
             return self.events[-1].pk if self.events else 0
         return self.parts.last_event
 
     @property
     def deployment(self) -> Deployment | None:
-        """The last attempt to carry it out."""
+        """The latest deployment attempt."""
         return self.parts.deployment
 
     @property
     def asked_check(self) -> DeploymentStep | None:
-        """The check that waits for a person's word, if one does."""
+        """The post-deploy check that is waiting for manual verification, if any."""
         if self.deployment is None or self.deployment.reason:
             return None
-        begun = (step for step in self.steps if step.state == StepState.RUNNING)
-        return next((step for step in begun if waits_for_word(step.record)), None)
+        running_steps = (step for step in self.steps if step.state == StepState.RUNNING)
+        return next((step for step in running_steps if waits_for_word(step.record)), None)
 
     @property
     def steps(self) -> list[DeploymentStep]:
-        """The steps of that attempt."""
         return self.parts.steps
 
     @cached_property
     def now(self) -> Now:
-        """What runs there; for a request that has been carried out, what ran before it."""
-        done = self.deployment
-        before = done.pk if done and done.state == DeploymentState.SUCCEEDED else None
+        """The environment's current state or, if this request is deployed, the state before it."""
+        deployment = self.deployment
+        before = (
+            deployment.pk if deployment and deployment.state == DeploymentState.SUCCEEDED else None
+        )
         return runs_in(self.change_request.environment_id, before=before)
 
     @property
     def doubts(self) -> list[Doubt]:
-        """Why nobody knows what runs there now; of its own end a request tells elsewhere."""
+        """The reasons why the live state is unknown, except this request's own deployment."""
         if self.change_request.deployed_at:
             return []
-        return [each for each in self.now.doubts if each.number != self.change_request.number]
+        return [
+            unknown_state
+            for unknown_state in self.now.doubts
+            if unknown_state.number != self.change_request.number
+        ]
 
     @property
     def replaced_by(self) -> int | None:
-        """The change request that was carried out here after this one, if one was."""
+        """The number of the request deployed to this environment after this one, if any."""
         return self.parts.replaced_by
 
     @property
     def permissions(self) -> ProjectPermissions:
-        """What the reader may do in the project."""
         return self.parts.permissions
 
     @property
     def path(self) -> list[Environment]:
-        """The project's environments in the order of promotion."""
+        """The project's environments in promotion order."""
         return self.parts.path
 
     @cached_property
@@ -146,9 +153,9 @@ class Story:
 
     @cached_property
     def reports(self) -> Mapping[tuple[int, str], Parsed]:
-        """What was measured and found in every version that is in the release or runs now; one query.
+        """Metrics, scans and VEX documents of the release's versions and the deployed ones.
 
-        By version and kind of evidence.
+        Keyed by version ID and evidence kind. Runs one query.
         """
         running = self.now.by_artifact
         ids = {item.artifact_version_id for item in self.items}
@@ -158,23 +165,23 @@ class Story:
             if item.artifact_version.artifact.name in running
         }
         kinds = {"metrics", *(kind.kind for kind in kinds_naming_flaws())}
-        excusing = {gate.excused_by for gate in self.policy.gates} if self.policy else set()
-        return merged_reports(ids, kinds.union(filter(None, excusing)))
+        vex_kinds = {gate.excused_by for gate in self.policy.gates} if self.policy else set()
+        return merged_reports(ids, kinds.union(filter(None, vex_kinds)))
 
     @cached_property
     def rules(self) -> list[dict[str, Any]]:
-        """The approval rules as they stood at the last evaluation."""
+        """The approval rules as of the last evaluation."""
         rules: list[dict[str, Any]] = self.change_request.rules
         return rules
 
     @cached_property
     def own_signature(self) -> Approval | None:
-        """The reader's decision that counts, if there is one."""
+        """The viewer's valid approval or rejection, if any."""
         return next(
             (
-                each
-                for each in reversed(self.approvals)
-                if each.person_id == self.reader.pk and each.voided_at is None
+                approval
+                for approval in reversed(self.approvals)
+                if approval.person_id == self.reader.pk and approval.voided_at is None
             ),
             None,
         )

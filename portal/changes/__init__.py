@@ -1,1 +1,1 @@
-"""The list of changes over all projects, and what it can be asked."""
+"""Filtering and CSV export for the cross-project list of change requests."""

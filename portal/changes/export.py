@@ -1,4 +1,4 @@
-"""The list of changes as a file: the rows that the page asks for, all of them."""
+"""Export the filtered list of change requests as CSV."""
 
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
@@ -17,14 +17,14 @@ COLUMNS: Final = (
 
 
 def lines_of(requests: "QuerySet[ChangeRequest]") -> Iterator[str]:
-    """Yield the head and the rows, the newest first, in as many queries as there are batches."""
+    """Yield the header and the rows, newest first, loading them in batches."""
     yield line(COLUMNS)
     decisions = Approval.objects.filter(voided_at=None).order_by("given_at")
     rows = requests.select_related(*SHOWN_WITH).prefetch_related(Prefetch("approvals", decisions))
     rows = rows.defer("blocking", "rules", "running", "notices", "dry_run").order_by("-number")
     batch = list(rows[:BATCH])
     while batch:
-        yield "".join(line(_cells(each)) for each in batch)
+        yield "".join(line(_cells(request)) for request in batch)
         batch = list(rows.filter(number__lt=batch[-1].number)[:BATCH])
 
 
@@ -39,5 +39,7 @@ def _cells(request: ChangeRequest) -> Sequence[Any]:
 
 def _names(request: ChangeRequest, decision: str) -> str:
     return ", ".join(
-        each.person_name for each in request.approvals.all() if each.decision == decision
+        approval.person_name
+        for approval in request.approvals.all()
+        if approval.decision == decision
     )

@@ -1,4 +1,4 @@
-"""What people ask of the list of changes. The address holds the whole question, so it can be passed on."""
+"""Filter form for the list of change requests. Filters are in the URL, so they can be shared."""
 
 from collections.abc import Sequence
 from typing import Any, Final
@@ -13,18 +13,16 @@ from releases.models import Approval, ChangeRequest, Contributor
 from releases.states import FINAL, ChangeRequestState
 
 MOST_PROJECTS: Final = 500
-"""In the list to choose from; one that a link names is always in it."""
+"""Limit for the project dropdown. The project in the URL is always included."""
 MOST_PEOPLE: Final = 20
-"""Who may share a name."""
+"""Limit for users who match one name."""
 ME: Final = "me"
-"""In place of a name, so that a link shows everybody their own."""
+"""Stands for the current user, so one link shows each user their own changes."""
 
 _OPEN: Final = [state for state in ChangeRequestState if state not in FINAL]
 
 
 class ChangesFilter(forms.Form):
-    """Which changes to list."""
-
     project = forms.ChoiceField(required=False)
     tier = forms.ChoiceField(required=False, choices=[("", "Any"), *Tier.choices])
     environment = forms.CharField(required=False, max_length=63)
@@ -32,22 +30,23 @@ class ChangesFilter(forms.Form):
         required=False, choices=[("", "Any"), ("open", "Open"), *ChangeRequestState.choices]
     )
     person = forms.CharField(
+        label="User",
         required=False,
         max_length=150,
-        widget=forms.TextInput(attrs={"placeholder": "name, or me", "autocomplete": "off"}),
+        widget=forms.TextInput(attrs={"placeholder": "Name or “me”", "autocomplete": "off"}),
     )
     part = forms.ChoiceField(
         required=False,
-        label="What they did",
+        label="Involvement",
         choices=[
-            ("", "Anything"),
-            ("asked", "Asked for it"),
-            ("made", "Made something in it"),
-            ("decided", "Approved or rejected it"),
+            ("", "Any"),
+            ("asked", "Requester"),
+            ("made", "Contributor"),
+            ("decided", "Reviewer"),
         ],
     )
-    since = DayField(required=False, label="Asked for since")
-    until = DayField(required=False, label="until")
+    since = DayField(required=False, label="Requested from")
+    until = DayField(required=False, label="Requested until")
 
     def __init__(self, data: Any, *, reader: User) -> None:
         super().__init__(data, auto_id="filter_%s")
@@ -57,62 +56,62 @@ class ChangesFilter(forms.Form):
             field.choices = [("", "Any"), *self._projects()]
 
     def clean_person(self) -> Sequence[int] | None:
-        """Return whom the name means; None when nobody was named."""
-        typed: str = " ".join(self.cleaned_data["person"].replace("\x00", "").split())
-        if not typed:
+        """Return the IDs of the users who match the name, or None if the field is empty."""
+        name: str = " ".join(self.cleaned_data["person"].replace("\x00", "").split())
+        if not name:
             return None
-        if typed.lower() == ME:
+        if name.lower() == ME:
             return [self._reader.pk]
-        people = list(called(typed).values_list("pk", flat=True)[:MOST_PEOPLE])
-        if not people:
-            raise forms.ValidationError(
-                "Nobody has this name. Type it in full, or the sign-in name."
-            )
-        return people
+        user_ids = list(called(name).values_list("pk", flat=True)[:MOST_PEOPLE])
+        if not user_ids:
+            raise forms.ValidationError("No user has this name. Enter a full name or username.")
+        return user_ids
 
     def clean(self) -> dict[str, Any]:
-        """Refuse what no change can be."""
-        asked: dict[str, Any] = super().clean() or self.cleaned_data
-        if asked.get("part") and "person" in asked and asked["person"] is None:
-            self.add_error("person", "Say whom you mean, or “me”.")
-        if asked.get("since") and asked.get("until") and asked["since"] > asked["until"]:
-            self.add_error("until", "The period ends before it begins.")
-        return asked
+        """Reject incomplete or contradictory filters."""
+        data: dict[str, Any] = super().clean() or self.cleaned_data
+        if data.get("part") and "person" in data and data["person"] is None:
+            self.add_error("person", "Enter a name or “me” to filter by involvement.")
+        if data.get("since") and data.get("until") and data["since"] > data["until"]:
+            self.add_error("until", "The end date must not be before the start date.")
+        return data
 
     def among(self, requests: "QuerySet[ChangeRequest]") -> "QuerySet[ChangeRequest]":
-        """Return those that are asked for; none while the question makes no sense."""
+        """Apply the filters. Returns no rows if the form is invalid."""
         if not self.is_bound:
             return requests
         if not self.is_valid():
             return requests.none()
-        asked = self.cleaned_data
+        data = self.cleaned_data
         columns = {
-            "project__slug": asked["project"],
-            "environment__tier": asked["tier"],
-            "environment__name__now_or_formerly": asked["environment"],
-            "state__in": _OPEN if asked["state"] == "open" else [*filter(None, [asked["state"]])],
-            "requested_at__gte": begin_of(asked["since"]) if asked["since"] else None,
-            "requested_at__lt": end_of(asked["until"]) if asked["until"] else None,
+            "project__slug": data["project"],
+            "environment__tier": data["tier"],
+            "environment__name__now_or_formerly": data["environment"],
+            "state__in": _OPEN if data["state"] == "open" else [*filter(None, [data["state"]])],
+            "requested_at__gte": begin_of(data["since"]) if data["since"] else None,
+            "requested_at__lt": end_of(data["until"]) if data["until"] else None,
         }
         requests = requests.filter(**{name: value for name, value in columns.items() if value})
-        people = asked["person"]
-        return requests if people is None else requests.filter(_part(people, asked["part"]))
+        user_ids = data["person"]
+        return requests if user_ids is None else requests.filter(_part(user_ids, data["part"]))
 
     def _projects(self) -> list[tuple[str, str]]:
         visible = Project.objects.visible_to(self._reader).order_by("name", "slug")
-        listed = list(visible.values_list("slug", "name")[:MOST_PROJECTS])
-        named = str(self.data.get("project", "")) if self.is_bound else ""
-        if len(listed) == MOST_PROJECTS and named not in dict(listed):
-            listed += visible.filter(slug=named).values_list("slug", "name")
-        return listed
+        choices = list(visible.values_list("slug", "name")[:MOST_PROJECTS])
+        selected = str(self.data.get("project", "")) if self.is_bound else ""
+        if len(choices) == MOST_PROJECTS and selected not in dict(choices):
+            choices += visible.filter(slug=selected).values_list("slug", "name")
+        return choices
 
 
-def _part(people: Sequence[int], part: str) -> Q:
-    """Return the changes in which these people had such a part.
+def _part(user_ids: Sequence[int], involvement: str) -> Q:
+    """Return the condition for requests in which the users were involved in the given way.
 
-    Whoever asked for one is a contributor, so that their changes are found by that table's index.
+    Every requester is also a contributor, so that table's index serves both filters.
     """
-    made = Q(pk__in=Contributor.objects.filter(person__in=people).values("change_request"))
-    decided = Q(pk__in=Approval.objects.filter(person__in=people).values("change_request"))
-    asked = made & Q(requested_by__in=people)
-    return {"asked": asked, "made": made, "decided": decided}.get(part, made | decided)
+    contributed = Q(pk__in=Contributor.objects.filter(person__in=user_ids).values("change_request"))
+    reviewed = Q(pk__in=Approval.objects.filter(person__in=user_ids).values("change_request"))
+    requested = contributed & Q(requested_by__in=user_ids)
+    return {"asked": requested, "made": contributed, "decided": reviewed}.get(
+        involvement, contributed | reviewed
+    )

@@ -1,1 +1,1 @@
-"""What concerns one person, in sections: a file in ``sections`` is one, and nothing else lists them."""
+"""A user's inbox. Each module in ``sections`` defines one section and is discovered automatically."""

@@ -1,4 +1,4 @@
-"""Read the inbox: one statement for all sections, and one for what their rows show."""
+"""Load the inbox with one query for all sections and one for the row details."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -11,7 +11,7 @@ from portal.inbox.registry import known_sections
 from portal.inbox.section import MINE, REQUEST_ROW, Section
 from releases.rows import listed_by_number, row_of
 
-# One more than is shown says whether there are more.
+# Fetch one extra row to detect a next page.
 _CHOSEN: Final = """(
     SELECT json_agg(json_build_array(number, about)) FROM (
         SELECT cr.number, {about} AS about {visible}
@@ -22,87 +22,100 @@ _CHOSEN: Final = """(
 
 @dataclass(frozen=True)
 class Filled:
-    """A section with what stands in it on this page."""
+    """A section with its rows for the current page."""
 
     section: Section
     requests: list[Any]
-    """``RequestRow``s, or what the section reads by itself."""
+    """``RequestRow`` objects, or the section's own row type."""
 
 
 @dataclass(frozen=True)
 class Inbox:
-    """One page of somebody's inbox; sections without anything are left out."""
+    """One page of a user's inbox, without empty sections."""
 
     sections: list[Filled]
     has_more: bool
 
 
-def count_waiting_for(reader: User) -> int:
-    """Return how many things the reader has to do; shown on every page."""
-    counts = [f"(SELECT count(*) {each.visible})" for each in known_sections() if each.waits]
-    [(count,)] = rows_of(f"WITH {MINE} SELECT {' + '.join(counts)}", _parameters(reader, 0))
+def count_waiting_for(user: User) -> int:
+    """Return the number of pending tasks, which every page shows."""
+    counts = [
+        f"(SELECT count(*) {section.visible})" for section in known_sections() if section.waits
+    ]
+    [(count,)] = rows_of(f"WITH {MINE} SELECT {' + '.join(counts)}", _parameters(user, 0))
     return int(count)
 
 
-def read_inbox(reader: User, page: int) -> Inbox:
-    """Return a page, the first being 0; two queries for any number of sections."""
-    sections = [each for each in known_sections() if each.has_pages or page == 0]
-    chosen = [
-        _CHOSEN.format(about=each.about, visible=each.visible, order=each.order, most=each.most)
-        for each in sections
+def read_inbox(user: User, page: int) -> Inbox:
+    """Return a zero-based page. Runs two queries for any number of sections."""
+    sections = [section for section in known_sections() if section.has_pages or page == 0]
+    subqueries = [
+        _CHOSEN.format(
+            about=section.about, visible=section.visible, order=section.order, most=section.most
+        )
+        for section in sections
     ]
-    [found] = rows_of(f"WITH {MINE} SELECT {', '.join(chosen)}", _parameters(reader, page))
-    return _filled(reader, list(zip(sections, (each or [] for each in found), strict=True)))
+    [results] = rows_of(f"WITH {MINE} SELECT {', '.join(subqueries)}", _parameters(user, page))
+    return _filled(user, list(zip(sections, (matches or [] for matches in results), strict=True)))
 
 
-def _filled(reader: User, found: list[tuple[Section, list[Any]]]) -> Inbox:
-    has_more = any(each.has_pages and len(chosen) > each.most for each, chosen in found)
-    shown = _first_of_each((each, chosen[: each.most]) for each, chosen in found)
+def _filled(user: User, results: list[tuple[Section, list[Any]]]) -> Inbox:
+    has_more = any(
+        section.has_pages and len(matches) > section.most for section, matches in results
+    )
+    deduplicated = _first_of_each(
+        (section, matches[: section.most]) for section, matches in results
+    )
     numbers = [
-        number for section, chosen in shown if _is_of_requests(section) for number, _ in chosen
+        number
+        for section, matches in deduplicated
+        if _is_of_requests(section)
+        for number, _ in matches
     ]
     rows = {row.number: row for row in listed_by_number(numbers)}
-    filled = [
-        Filled(section, section.rows([number for number, _ in chosen]) if chosen else [])
+    pages = [
+        Filled(section, section.rows([number for number, _ in matches]) if matches else [])
         if not _is_of_requests(section)
         else Filled(
             section,
             [
                 row_of(
                     rows[number],
-                    ask=section.sentence(rows[number], about or "", reader),
+                    ask=section.sentence(rows[number], note or "", user),
                     action_label=section.action_label,
                 )
-                for number, about in chosen
+                for number, note in matches
                 if number in rows
             ],
         )
-        for section, chosen in shown
+        for section, matches in deduplicated
     ]
-    return Inbox([each for each in filled if each.requests], has_more)
+    return Inbox([page for page in pages if page.requests], has_more)
 
 
 def _first_of_each(
-    found: Iterable[tuple[Section, list[Any]]],
+    results: Iterable[tuple[Section, list[Any]]],
 ) -> list[tuple[Section, list[tuple[int, str]]]]:
-    """Leave each change request in the first section that has it."""
-    seen: set[int] = set()
-    left = []
-    for section, chosen in found:
+    """Keep each change request only in the first section that contains it."""
+    seen_numbers: set[int] = set()
+    unique = []
+    for section, matches in results:
         if not _is_of_requests(section):
-            left.append((section, [(number, about) for number, about in chosen]))
+            unique.append((section, [(number, note) for number, note in matches]))
             continue
-        left.append((section, [(number, about) for number, about in chosen if number not in seen]))
-        seen.update(number for number, _ in chosen)
-    return left
+        unique.append(
+            (section, [(number, note) for number, note in matches if number not in seen_numbers])
+        )
+        seen_numbers.update(number for number, _ in matches)
+    return unique
 
 
 def _is_of_requests(section: Section) -> bool:
     return section.row_template == REQUEST_ROW
 
 
-def _parameters(reader: User, page: int) -> dict[str, Any]:
-    own: dict[str, Any] = {**visibility_parameters(reader), "page": page}
-    for each in known_sections():
-        own |= each.parameters()
-    return own
+def _parameters(user: User, page: int) -> dict[str, Any]:
+    params: dict[str, Any] = {**visibility_parameters(user), "page": page}
+    for section in known_sections():
+        params |= section.parameters()
+    return params

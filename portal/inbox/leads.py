@@ -1,4 +1,4 @@
-"""Where to go on from an empty inbox: what somebody with these rights comes for."""
+"""Quick links shown in an empty inbox, based on the user's permissions."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -10,7 +10,7 @@ from catalog.models import User
 
 @dataclass(frozen=True, slots=True)
 class Lead:
-    """A page, and what one finds there."""
+    """A link to a page, with a short description."""
 
     route: str
     title: str
@@ -21,49 +21,60 @@ class Lead:
 _ADMINISTRATORS: Final = (
     Lead(
         "portal:system",
-        "How Gatehouse is",
-        "Processes, queues, clusters and disk, each with its last error and the next step.",
+        "System status",
+        "Health of processes, queues, clusters and disks.",
         "heart-rate-monitor",
     ),
-    Lead("catalog:people", "People", "Accounts, teams and roles.", "users"),
+    Lead("catalog:people", "Users", "Manage users, teams and roles.", "users"),
 )
 _READERS_OF_THE_LOG: Final = (
     Lead(
-        "audit:events", "Audit log", "Who did what, and when. Search it and verify it.", "history"
+        "audit:events",
+        "Audit log",
+        "Search and verify the record of who did what, and when.",
+        "history",
     ),
     Lead(
         "audit:compliance",
-        "Controls",
-        "What the records say about SOC 2, ISO 27001, PCI DSS and others.",
+        "Compliance",
+        "Control status for SOC 2, ISO 27001, PCI DSS and other frameworks.",
         "shield-check",
     ),
-    Lead("audit:packs", "Evidence packs", "What you take away, and verify offline.", "package"),
+    Lead("audit:packs", "Evidence packs", "Exports that auditors can verify offline.", "package"),
 )
 _EVERYBODY: Final = (
     Lead(
-        "catalog:projects", "Projects", "What runs where, and what is on its way there.", "stack-2"
+        "catalog:projects",
+        "Projects",
+        "Deployed releases and open requests in each environment.",
+        "stack-2",
     ),
-    Lead("portal:changes", "Changes", "By project, person, state and time.", "send"),
+    Lead(
+        "portal:changes",
+        "Changes",
+        "Filter change requests by project, user, state and date.",
+        "send",
+    ),
     Lead(
         "deployments:findings",
         "Findings",
-        "What runs otherwise than it was approved, and what became of it.",
+        "Drift and other problems in deployed releases.",
         "eye",
     ),
     Lead(
         "audit:delivery",
-        "How fast, and how safe",
-        "How long changes take, where they wait and how often they fail.",
+        "DORA metrics",
+        "Deployment frequency, lead time, change failure rate and time to restore.",
         "chart-line",
     ),
 )
 
 
-def leads_for(reader: User) -> Iterator[Lead]:
-    """Yield the pages, first those that fewest people may see."""
-    if reader.is_superuser:
+def leads_for(user: User) -> Iterator[Lead]:
+    """Yield the user's quick links, most restricted pages first."""
+    if user.is_superuser:
         yield from _ADMINISTRATORS
-    reach = reach_of(reader)
-    if reach.whole or reach.projects:
+    scope = reach_of(user)
+    if scope.whole or scope.projects:
         yield from _READERS_OF_THE_LOG
     yield from _EVERYBODY

@@ -1,4 +1,4 @@
-"""Finds the sections: every file in ``sections`` is one."""
+"""Discover the inbox sections in the ``sections`` package."""
 
 from functools import cache
 
@@ -9,6 +9,6 @@ from portal.inbox.section import Section
 
 @cache
 def known_sections() -> tuple[Section, ...]:
-    """Return them in the order of the page."""
-    found = [module.SECTION for module in load_modules(sections)]
-    return tuple(sorted(found, key=lambda each: each.position))
+    """Return the sections in display order."""
+    discovered = [module.SECTION for module in load_modules(sections)]
+    return tuple(sorted(discovered, key=lambda section: section.position))

@@ -1,4 +1,4 @@
-"""What the inbox asks of a section."""
+"""Base class and shared SQL for inbox sections."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
@@ -18,15 +18,16 @@ MINE: Final = """mine AS (
          WHERE person_id = %(caller)s ORDER BY given_at DESC LIMIT 100)
     ) AS part GROUP BY number
 )"""
-"""The newest change requests that the reader contributed to or signed; ``signed`` while that counts.
+"""A CTE of the latest change requests that the user contributed to or reviewed.
 
-They are looked up first: with "in this set or in that one" the database would read every change request.
-Signatures go by their time: by their id it would read everybody's in search of the reader's.
+``signed`` is true while the review is valid. The numbers are selected first, because an OR of two
+subqueries would scan every change request. Approvals are ordered by time, because ordering by ID
+would scan all users' approvals.
 """
 
 
 def may_deploy_in(environment: str) -> str:
-    """Return the SQL condition that the reader may deploy to the environment of that column."""
+    """Return an SQL condition: the user can deploy to the environment in the given column."""
     return f"""(%(sees_everything)s OR EXISTS (
         SELECT FROM catalog_environmentuserobjectpermission held
         WHERE held.content_object_id = {environment} AND held.user_id = %(caller)s
@@ -38,24 +39,24 @@ def may_deploy_in(environment: str) -> str:
 
 
 class Section(ABC):
-    """Change requests that concern the reader for one reason.
+    """A group of inbox items that concern the user for the same reason.
 
-    Its SQL is put together with that of all other sections into one statement. It may use ``%(caller)s``,
-    what ``parameters`` returns, and ``mine``.
+    The SQL of all sections is combined into one query. It can use ``%(caller)s``, the values from
+    ``get_parameters()`` and the ``mine`` CTE.
 
     Attributes:
-        name: a plain word, unique among the sections.
-        title: the heading.
-        position: where it stands; what stands in two sections is shown in the first.
-        source: SQL after ``FROM``: the change requests ``cr`` and a condition, both.
-        order: SQL of the order, the most pressing first.
-        about: SQL of one text about each, for its sentence.
-        most: how many stand on one page.
-        has_pages: whether the others are on further pages.
-        waits: whether the reader has to do something: these are counted beside the inbox.
-        action_label: what the button says.
-        row_template: what draws a row; one of its own where the section is about something else than change
-            requests, which it then reads by itself in ``rows``.
+        name: A unique identifier.
+        title: The heading.
+        position: The display order. A request in two sections appears only in the first.
+        source: The SQL after ``FROM``. Must provide the alias ``cr`` and a ``WHERE`` clause.
+        order: The SQL ordering, most urgent first.
+        note_sql: An SQL expression whose text is passed to ``describe()``.
+        page_size: The number of rows per page.
+        has_pages: Whether further rows appear on later pages.
+        needs_action: Whether the rows are tasks that count toward the inbox badge.
+        action_label: The button label.
+        row_template: The row template. Sections that do not list change requests set their own
+            and implement ``load_rows()``.
     """
 
     name: str
@@ -70,19 +71,19 @@ class Section(ABC):
     action_label: str = ""
     row_template: str = REQUEST_ROW
 
-    def rows(self, chosen: Sequence[int]) -> list[Any]:
-        """Return what the section shows, where it is not about change requests; one query."""
+    def rows(self, ids: Sequence[int]) -> list[Any]:
+        """Load the rows in one query. Only for sections that do not list change requests."""
         raise NotImplementedError
 
     def parameters(self) -> Mapping[str, Any]:
-        """Return what its SQL needs besides the reader."""
+        """Return additional SQL parameters."""
         return {}
 
     @abstractmethod
-    def sentence(self, row: Listed, about: str, reader: User) -> str:
-        """Return what is wanted from the reader, or what became of it."""
+    def sentence(self, row: Listed, note: str, user: User) -> str:
+        """Return the row's message: the required action or the request's status."""
 
     @property
     def visible(self) -> str:
-        """SQL: its change requests in projects that the reader may see."""
+        """The ``FROM`` clause, restricted to projects that the user can see."""
         return f"FROM {self.source} AND {project_is_visible_sql('cr.project_id')}"

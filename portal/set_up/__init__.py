@@ -1,1 +1,1 @@
-"""From a new project to a release that runs: each file in ``steps`` is a step."""
+"""The project setup wizard. Each module in ``steps`` defines one step."""

@@ -21,13 +21,13 @@ class Workload(NamedTuple):
     container: str
 
 
-def workload_field(here: Situation, image: str, *, label: str) -> forms.CharField:
-    """Return the field for ``deployment/container``, prefilled with one that runs the image already."""
+def workload_field(state: Situation, image: str, *, label: str) -> forms.CharField:
+    """Return a ``deployment/container`` field, prefilled with a workload that runs the image."""
     return forms.CharField(
         label=label,
         max_length=127,
-        initial=_find_running(here, image) or f"{image}/app",
-        help_text="Deployment and container. One that is missing is created.",
+        initial=_find_running(state, image) or f"{image}/app",
+        help_text="Format: deployment/container. The Deployment is created if it does not exist.",
         widget=forms.TextInput(attrs=PLAIN_TEXT),
     )
 
@@ -40,7 +40,7 @@ def parse_workload(field: str, value: str) -> Workload:
     """
     name, _, container = value.partition("/")
     if not name or not container:
-        raise InvalidInput.of(field, "Write the Deployment, a slash and the container.")
+        raise InvalidInput.of(field, "Enter the workload as deployment/container, such as api/app.")
     return Workload(name, container)
 
 
@@ -56,10 +56,10 @@ def binds_workloads(target: Target) -> bool:
     return executor_of(target).binds_workloads
 
 
-def unbound(here: Situation) -> Iterator[tuple[Target, Artifact]]:
+def unbound(state: Situation) -> Iterator[tuple[Target, Artifact]]:
     """Yield each target with each image that has no binding there."""
-    images = here.project.artifacts.filter(kind=ArtifactKind.IMAGE).order_by("name")
-    for target in filter(binds_workloads, here.targets):
+    images = state.project.artifacts.filter(kind=ArtifactKind.IMAGE).order_by("name")
+    for target in filter(binds_workloads, state.targets):
         bound = set(target.bindings.values_list("artifact", flat=True))
         yield from ((target, image) for image in images if image.pk not in bound)
 
@@ -70,8 +70,8 @@ def _list_containers(target: Target) -> Sequence[Mapping[str, str]]:
     return test.workloads if test else ()
 
 
-def _find_running(here: Situation, image: str) -> str:
-    for target in here.targets:
+def _find_running(state: Situation, image: str) -> str:
+    for target in state.targets:
         for row in _list_containers(target):
             name = row["image"].partition("@")[0].rpartition("/")[2].partition(":")[0]
             if image in (name, row["name"]):

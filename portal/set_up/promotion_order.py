@@ -25,7 +25,7 @@ def get_predecessors(version: PolicyVersion) -> Sequence[str]:
 
 
 def get_base_name(version: PolicyVersion) -> str:
-    """Return the name of the policy that this is a variant of, or its own."""
+    """Return the name of the policy that this variant is based on, or the policy's own name."""
     name = version.policy.name
     return name.partition(VARIANT_INFIX)[0] if get_predecessors(version) else name
 

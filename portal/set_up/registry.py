@@ -1,4 +1,4 @@
-"""Finds the steps: every module in ``steps`` is one."""
+"""Discover the setup steps in the ``steps`` package."""
 
 from collections.abc import Sequence
 from functools import cache
@@ -10,6 +10,6 @@ from portal.set_up.step import Step
 
 @cache
 def known_steps() -> Sequence[Step]:
-    """Return them in their order."""
-    found = [module.STEP for module in load_modules(steps)]
-    return sorted(found, key=lambda step: step.position)
+    """Return the steps in order."""
+    discovered = [module.STEP for module in load_modules(steps)]
+    return sorted(discovered, key=lambda step: step.position)

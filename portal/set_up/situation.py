@@ -1,4 +1,4 @@
-"""What a project has already. Nothing about the set-up itself is kept: it goes on wherever it is left."""
+"""A project's current configuration. The wizard stores no progress; it derives it from this."""
 
 from collections import defaultdict
 from dataclasses import dataclass
@@ -24,7 +24,7 @@ from releases.policy_document.in_words import reports_asked
 
 @dataclass
 class Situation:
-    """A project, and who sets it up."""
+    """The project's configuration and the user who is setting it up."""
 
     project: Project
     caller: User
@@ -32,22 +32,25 @@ class Situation:
 
     @cached_property
     def environments(self) -> list[Environment]:
-        """Those in use, in the order of promotion, with how they are reached."""
-        places = self.project.environments.in_use().order_by("position")
-        return list(places.select_related("target__cluster", "target__last_test"))
+        """The active environments in promotion order, with their deployment targets."""
+        environments = self.project.environments.in_use().order_by("position")
+        return list(environments.select_related("target__cluster", "target__last_test"))
 
     @cached_property
     def targets(self) -> list[Target]:
-        """How they are reached, as far as anybody has said so."""
-        found = (getattr(each, "target", None) for each in self.environments)
-        return [each for each in found if each is not None]
+        """The deployment targets of the environments that have one."""
+        targets = (getattr(environment, "target", None) for environment in self.environments)
+        return [target for target in targets if target is not None]
 
     @cached_property
     def policies(self) -> dict[int, PolicyActivation]:
-        """What is in force, by environment."""
-        found = PolicyActivation.objects.filter(ended_at=None, environment__in=self.environments)
+        """The active policies by environment ID."""
+        activations = PolicyActivation.objects.filter(
+            ended_at=None, environment__in=self.environments
+        )
         return {
-            each.environment_id: each for each in found.select_related("policy_version__policy")
+            activation.environment_id: activation
+            for activation in activations.select_related("policy_version__policy")
         }
 
     @cached_property
@@ -63,7 +66,7 @@ class Situation:
 
     @property
     def first_reports(self) -> list[str]:
-        """What people call the reports that the first environment wants of an image."""
+        """The titles of the reports that the first environment requires for an image."""
         first = self.effective.get(self.environments[0].pk) if self.environments else None
         return reports_asked(first, ArtifactKind.IMAGE) if first else []
 
@@ -74,7 +77,7 @@ class Situation:
 
     @cached_property
     def has_builds(self) -> bool:
-        """Whether a pipeline has registered anything."""
+        """Whether any artifact version is registered."""
         return ArtifactVersion.objects.filter(artifact__project=self.project).exists()
 
     @cached_property
@@ -84,12 +87,12 @@ class Situation:
 
     @cached_property
     def people(self) -> dict[str, set[int]]:
-        """Who holds which role here, themselves or by a team."""
-        found: dict[str, set[int]] = defaultdict(set)
+        """The IDs of the users who have each role, directly or through a team."""
+        users_by_role: dict[str, set[int]] = defaultdict(set)
         rows = Membership.objects.live().filter(project=self.project).select_related("role", "user")
-        for each in rows.prefetch_related("team__members"):
-            members = each.team.members.all() if each.team else [each.user]
-            found[each.role.slug] |= {
-                person.pk for person in members if person and person.kind == UserKind.PERSON
+        for membership in rows.prefetch_related("team__members"):
+            members = membership.team.members.all() if membership.team else [membership.user]
+            users_by_role[membership.role.slug] |= {
+                user.pk for user in members if user and user.kind == UserKind.PERSON
             }
-        return found
+        return users_by_role

@@ -1,4 +1,4 @@
-"""What a step of the set-up says about itself."""
+"""Base class for setup wizard steps."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
@@ -14,13 +14,13 @@ from portal.set_up.situation import Situation
 
 @dataclass(frozen=True)
 class Progress:
-    """How far a step is.
+    """The status of a step.
 
     Attributes:
-        says: what is there, or what is in the way, in sentences.
-        next_step: what comes next for the first change, as its page says it.
-        links: addresses at which it goes on, each with its words.
-        waits: whether something is on its way that will change this.
+        messages: Descriptions of the current configuration or of what is missing.
+        next_step: The next step of the first change request, as shown on its page.
+        links: ``(url, label)`` pairs for continuing the step.
+        is_pending: Whether the status is expected to change, so the page should poll.
     """
 
     is_done: bool = False
@@ -32,19 +32,19 @@ class Progress:
 
 @dataclass(frozen=True)
 class Shown:
-    """What is shown once, instead of a sentence."""
+    """Template context that is shown only once, such as a new token."""
 
     context: Mapping[str, Any]
 
 
 class Step(ABC):
-    """One module.
+    """A step of the setup wizard.
 
     Attributes:
-        name: in the address.
-        position: in the order of the steps.
-        again_label: over the same form once it is done.
-        needs: what somebody must hold to do it.
+        name: The URL slug.
+        position: The display order.
+        edit_label: The label that reopens the form after the step is complete.
+        required_permission: The permission needed to complete the step.
     """
 
     name: ClassVar[str]
@@ -52,21 +52,21 @@ class Step(ABC):
     title: ClassVar[str]
     lead: ClassVar[str]
     submit_label: ClassVar[str] = ""
-    again_label: ClassVar[str] = "Change it"
+    again_label: ClassVar[str] = "Edit"
     needs: ClassVar[Permission] = Permission.MANAGE_PROJECT
 
     @abstractmethod
-    def standing(self, here: Situation) -> Progress:
-        """Return how far it is."""
+    def standing(self, state: Situation) -> Progress:
+        """Return the step's status."""
 
-    def form(self, here: Situation, data: Any = None) -> forms.Form | None:
-        """Return what is to be filled in, with what is usual; None if nothing is."""
+    def form(self, state: Situation, data: Any = None) -> forms.Form | None:
+        """Return the step's form with default values, or None if no input is needed."""
         return None
 
-    def act(self, here: Situation, fields: dict[str, Any]) -> str | Shown:
-        """Do it, by the same actions as everywhere.
+    def act(self, state: Situation, fields: dict[str, Any]) -> str | Shown:
+        """Apply the form through the regular actions.
 
         Raises:
-            DomainError: one of them refuses.
+            DomainError: An action rejected the input.
         """
         raise NotImplementedError

@@ -1,4 +1,4 @@
-"""What holds in every environment. What an installation sets comes from its environment."""
+"""Settings shared by all environments. Installation-specific values come from environment variables."""
 
 from pathlib import Path
 from typing import Any
@@ -12,8 +12,8 @@ BASE_DIR = Path(__file__).resolve().parent.parent.parent
 ASSETS_DIR = BASE_DIR / "portal" if (BASE_DIR / "portal" / "templates").is_dir() else BASE_DIR
 
 SECRET_KEY = env_str("SECRET_KEY")
-# Wraps the keys of names and free texts (docs/privacy.md). Several, separated by white space: the first
-# wraps, all of them unwrap.
+# Encrypts the keys for personal data (docs/privacy.md). To rotate, list several keys separated by
+# whitespace: the first encrypts, and all can decrypt.
 PRIVACY_KEY = env_str("PRIVACY_KEY")
 DEBUG = False
 ALLOWED_HOSTS = env_list("ALLOWED_HOSTS", default="localhost,127.0.0.1,[::1]")
@@ -53,8 +53,8 @@ INSTALLED_APPS = [
     "portal",
 ]
 
-# Proxies of our own before the web process; each appends its caller to X-Forwarded-For. The header is
-# believed as far as that and no further.
+# The number of reverse proxies in front of the web process. Only that many X-Forwarded-For entries
+# are trusted.
 TRUSTED_PROXIES = env_int("TRUSTED_PROXIES", default=0, least=0)
 
 MIDDLEWARE = [
@@ -102,8 +102,8 @@ TEMPLATES = [
 
 FORM_RENDERER = "catalog.forms.renderer.Renderer"
 
-# The web and the workers connect as the application role, which may not touch the audit log's past.
-# `manage.py migrate` connects as the schema's owner: GATEHOUSE_DB_ROLE=owner chooses that URL.
+# Web and workers connect as the application role, which cannot alter the audit log. `manage.py
+# migrate` sets GATEHOUSE_DB_ROLE=owner to connect as the schema owner.
 _DATABASE_URL = (
     env_str("DATABASE_OWNER_URL", default=env_str("DATABASE_URL"))
     if env_str("GATEHOUSE_DB_ROLE", default="app") == "owner"
@@ -114,8 +114,9 @@ DATABASES: dict[str, Any] = {
         **dj_database_url.parse(_DATABASE_URL, conn_max_age=600, conn_health_checks=True),
     },
 }
-# A hung transaction must not hold an environment or a request for ever. The statements that a connection
-# keeps prepared are looked up by keys: planning them anew for each value takes longer than running them.
+# The timeouts keep a hung transaction from blocking an environment or request forever. Prepared
+# statements are key lookups, for which planning takes longer than execution, so they use generic
+# plans.
 DATABASES["default"].setdefault("OPTIONS", {})
 DATABASES["default"]["OPTIONS"].setdefault(
     "options",
@@ -123,8 +124,8 @@ DATABASES["default"]["OPTIONS"].setdefault(
     "-c plan_cache_mode=force_generic_plan",
 )
 DATABASES["default"]["OPTIONS"].setdefault("connect_timeout", 5)
-# For the few statements that ask for it (catalog/statement.py). Behind a pooler that gives each
-# transaction another connection: DATABASE_PREPARES=False.
+# Applies to the few queries that opt in to prepared statements. Set DATABASE_PREPARES=False behind
+# a transaction-mode connection pooler.
 DATABASES["default"]["OPTIONS"].setdefault(
     "prepare_threshold", 0 if env_bool("DATABASE_PREPARES", default=True) else None
 )
@@ -132,14 +133,14 @@ DATABASES["default"]["OPTIONS"].setdefault(
 DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
 
 REDIS_URL = env_str("REDIS_URL")
-# A database of its own where there is one: clearing the cache must not empty the queues.
+# Use a separate Redis database if possible, so that clearing the cache does not empty the queues.
 CACHE_URL = env_str("CACHE_URL", default=REDIS_URL)
 CELERY_BROKER_URL = REDIS_URL
 CACHES = {
     "default": {
         "BACKEND": "portal.cache.ForgivingRedisCache",
         "LOCATION": CACHE_URL,
-        # The newer protocol brings a handshake for a hosted product, which sometimes fails elsewhere.
+        # RESP3 adds a handshake for a hosted Redis product, which sometimes fails on other servers.
         "OPTIONS": {"socket_timeout": 2, "socket_connect_timeout": 2, "protocol": 2},
     },
 }
@@ -159,7 +160,7 @@ AUTH_PASSWORD_VALIDATORS = [
     {"NAME": "django.contrib.auth.password_validation.CommonPasswordValidator"},
     {"NAME": "django.contrib.auth.password_validation.NumericPasswordValidator"},
 ]
-ANONYMOUS_USER_NAME = None  # guardian: nobody who is not signed in holds a permission
+ANONYMOUS_USER_NAME = None  # django-guardian: anonymous users have no permissions.
 GUARDIAN_MONKEY_PATCH_USER = False
 
 LOGIN_URL = "account_login"
@@ -184,7 +185,7 @@ X_FRAME_OPTIONS = "DENY"
 
 LANGUAGE_CODE = "en"
 TIME_ZONE = "UTC"
-USE_I18N = False  # there is one language, and every link would ask which
+USE_I18N = False  # English only; avoids a language lookup for every URL.
 USE_TZ = True
 
 STATIC_URL = "/static/"
@@ -211,12 +212,12 @@ STORAGES["packs"] = {
     },
 }
 EVIDENCE_MAX_BYTES = env_int("EVIDENCE_MAX_BYTES", default=32 * 1024 * 1024)
-# Kinds of evidence beside the built-in ones, or in their place: kind → dotted path.
+# Custom evidence kinds that add to or replace the built-in ones: kind → dotted path.
 EVIDENCE_PARSERS: dict[str, str] = {}
 DATA_UPLOAD_MAX_MEMORY_SIZE = 2 * 1024 * 1024
-# A model card has up to 300 rows of each kind, and every row has a box per column.
+# A model card form has up to 300 rows per table, with one field per column.
 DATA_UPLOAD_MAX_NUMBER_FIELDS = 8000
-# A report of a build that writes a file per test class.
+# Some builds write one report file per test class.
 DATA_UPLOAD_MAX_NUMBER_FILES = 5000
 FILE_UPLOAD_MAX_MEMORY_SIZE = 1024 * 1024
 
@@ -243,14 +244,15 @@ REST_FRAMEWORK = {
     "TEST_REQUEST_DEFAULT_FORMAT": "json",
     "UNAUTHENTICATED_USER": "django.contrib.auth.models.AnonymousUser",
 }
-# Threads of one web process, as the server was started; half of them may hold a call that waits.
+# The thread count of each web process. At most half of the threads serve long-polling requests.
 WEB_THREADS = env_int("WEB_THREADS", default=4)
 VERDICT_WAITERS = max(1, WEB_THREADS // 2)
 SPECTACULAR_SETTINGS = {
     "TITLE": "Gatehouse",
     "DESCRIPTION": (
-        "Releases on their way: evidence, policy, approvals, carry-out. Times are UTC; one without a zone "
-        "is read as UTC, and the answer says so in its member `understood`."
+        "The Gatehouse REST API manages releases, evidence, policies, approvals and "
+        "deployments. Timestamps are in UTC. A timestamp without a time zone is interpreted "
+        "as UTC, and the response reports this in the `understood` field."
     ),
     "VERSION": "0.3.0",
     "OAS_VERSION": "3.1.0",
@@ -279,7 +281,7 @@ CONTENT_SECURITY_POLICY = {
     },
 }
 
-# What accounts and tokens set in motion, as long as it has not come to its end.
+# Functions that list the in-progress work started by an account or token.
 UNDER_WAY = [
     "releases.under_way.change_requests_of",
     "releases.under_way.signatures_of",
@@ -287,16 +289,16 @@ UNDER_WAY = [
     "catalog.revoking.issued_by",
 ]
 
-# The verifiable log (docs/witnesses.md). Its own processes read the same variables by themselves.
+# The transparency log (docs/witnesses.md). The signer and sequencer read these variables directly.
 LOG_ROOT = Path(env_str("LOG_ROOT", default=str(BASE_DIR / ".gatehouse" / "log")))
 DATABASE_SIGNER_URL = env_str("DATABASE_SIGNER_URL", default="")
-# A tlog-policy file: which witnesses there are, and how many of them suffice. Empty: nobody witnesses.
+# A tlog-policy file that lists the witnesses and their quorum. Empty disables witnessing.
 WITNESS_POLICY_FILE = env_str("WITNESS_POLICY_FILE", default="")
-# An RFC 3161 authority, and the PEM file with the certificates under which its stamps are believed.
+# An RFC 3161 timestamp authority, and a PEM file with its trusted root certificates.
 TIMESTAMP_URL = env_str("TIMESTAMP_URL", default="")
 TIMESTAMP_ROOTS_FILE = env_str("TIMESTAMP_ROOTS_FILE", default="")
-# Where checkpoints go besides: addresses of people, the working copy of a Git repository, a store that
-# keeps what it was given. Each is switched off while it is empty.
+# Additional checkpoint destinations: email recipients, a Git working copy and an append-only store.
+# Each is disabled when empty.
 CHECKPOINT_MAIL_TO = env_list("CHECKPOINT_MAIL_TO")
 EMAIL_HOST = env_str("EMAIL_HOST", default="localhost")
 EMAIL_PORT = env_int("EMAIL_PORT", default=25)
@@ -310,7 +312,7 @@ CHECKPOINT_STORE = env_str(
     "CHECKPOINT_STORE", default="audit.fallbacks.directory.AppendOnlyDirectory"
 )
 CHECKPOINT_STORE_PLACE = env_str("CHECKPOINT_STORE_PLACE", default="")
-# For audit.fallbacks.locked_bucket.LockedBucket: a store that speaks S3 (AWS when there is no endpoint).
+# S3-compatible storage for audit.fallbacks.locked_bucket.LockedBucket. An empty endpoint means AWS.
 CHECKPOINT_S3_ENDPOINT = env_str("CHECKPOINT_S3_ENDPOINT", default="")
 CHECKPOINT_S3_REGION = env_str("CHECKPOINT_S3_REGION", default="us-east-1")
 CHECKPOINT_S3_CREDENTIALS_FILE = env_str("CHECKPOINT_S3_CREDENTIALS_FILE", default="")
@@ -319,39 +321,41 @@ CHECKPOINT_S3_LOCK_MODE = env_choice(
     "CHECKPOINT_S3_LOCK_MODE", ("COMPLIANCE", "GOVERNANCE"), default="COMPLIANCE"
 )
 CHECKPOINT_S3_LOCK_DAYS = env_int("CHECKPOINT_S3_LOCK_DAYS", default=400, least=1)
-# Who may read /metrics: this token as a bearer, or a caller on the same machine.
+# The bearer token for /metrics. Clients on the same host need no token.
 METRICS_TOKEN = env_str("METRICS_TOKEN", default="")
-# Further catalogues of controls (docs/compliance.md).
+# A directory of additional control catalogs (docs/compliance.md).
 CONTROLS_DIR = env_str("CONTROLS_DIR", default="")
 
-# After so long without `manage.py note_backup` a backup is overdue; 0: they are watched elsewhere.
+# A backup is overdue after this long without `manage.py note_backup`. 0 disables the check.
 BACKUP_MAX_AGE_HOURS = env_int("BACKUP_MAX_AGE_HOURS", default=26, least=0)
-# Evidence packs. Where one lies while it is put together: it may be large, and /tmp may be memory.
+# The working directory for building evidence packs. Packs can be large, and /tmp may be in memory.
 PACK_SCRATCH = env_str("PACK_SCRATCH", default=PACKS_ROOT)
 PACK_KEY_FILE = env_str("PACK_KEY_FILE", default=str(BASE_DIR / ".gatehouse" / "pack-key"))
 
-# MLflow (docs/models.md). Files with the credentials of tracking servers and the secrets of their webhooks.
+# MLflow (docs/models.md). The credentials directory contains tracking server credentials and
+# webhook secrets.
 MODEL_REGISTRY_CLIENT = "models_registry.clients.mlflow.connect"
-MLFLOW_TRACKING_URI = env_str("MLFLOW_TRACKING_URI", default="")  # the demo's, beside `make run`
+MLFLOW_TRACKING_URI = env_str("MLFLOW_TRACKING_URI", default="")  # For the demo only.
 MLFLOW_CREDENTIALS_DIR = env_str("MLFLOW_CREDENTIALS_DIR", default="")
 MLFLOW_CA_FILE = env_str("MLFLOW_CA_FILE", default="")
-# How often everything in a registry is compared, and how much of a model's files is read for its digest.
+# The interval between full registry syncs, and the lease duration for a sync.
 MODELS_SYNC_SECONDS = env_int("MODELS_SYNC_SECONDS", default=60)
 MODELS_LEASE_SECONDS = env_int("MODELS_LEASE_SECONDS", default=300)
-# When MLflow does not answer as a model is about to be deployed, its last word counts for so long.
+# If MLflow is unavailable before a deployment, its last successful result stays valid for this
+# long.
 MODELS_BELIEVED_SECONDS = env_int("MODELS_BELIEVED_SECONDS", default=900)
 MODEL_FILES_MAX_BYTES = env_int("MODEL_FILES_MAX_BYTES", default=2 * 1024 * 1024 * 1024)
-# A version is taken in completely when its run has ended, or after this long.
+# A model version is fully imported when its run ends, or after this timeout.
 MODEL_RUN_PATIENCE_SECONDS = env_int("MODEL_RUN_PATIENCE_SECONDS", default=600)
 
-# Retraining: how long one worker has to see to a request, how often a training is looked after, the first
-# pause after no answer, and how long a call is left alone before somebody asks what became of it.
+# Retraining: the worker's lease duration, the polling interval, the initial retry delay, and the
+# wait before checking the outcome of an unconfirmed call.
 RETRAINING_LEASE_SECONDS = env_int("RETRAINING_LEASE_SECONDS", default=120)
 RETRAINING_LOOK_SECONDS = env_int("RETRAINING_LOOK_SECONDS", default=30)
 RETRAINING_RETRY_SECONDS = env_int("RETRAINING_RETRY_SECONDS", default=10)
 RETRAINING_SETTLE_SECONDS = env_int("RETRAINING_SETTLE_SECONDS", default=60)
 
-# What other apps say about a model version on its page: (version, caller) -> Section or None.
+# Sections that other apps add to a model version's page: (version, caller) -> section or None.
 MODEL_VERSION_SECTIONS = [
     "releases.bars_section.bars_section",
     "models_registry.retraining_look.answered_by",
@@ -359,64 +363,71 @@ MODEL_VERSION_SECTIONS = [
     "deployments.lineage.section.lineage_section",
     "releases.comparing.section.comparison_section",
 ]
-# After how many months a model card is reviewed again, by its risk tier (docs/models.md).
+# The model card review interval in months, by risk tier (docs/models.md).
 MODEL_CARD_REVIEW_MONTHS = {"critical": 3, "high": 6, "medium": 12, "low": 24}
 
 CLUSTER_CLIENT = "deployments.clients.kubernetes.connect"
 KUBERNETES_CREDENTIALS_DIR = env_str("KUBERNETES_CREDENTIALS_DIR", default="")
 CARRY_OUT_LEASE_SECONDS = env_int("CARRY_OUT_LEASE_SECONDS", default=30)
-# How long a pipeline run that passed a CI gate may hold the queue without reporting its result.
+# How long a pipeline run that passed a CI gate may block the queue without reporting its result.
 GATE_RUN_TIMEOUT_SECONDS = env_int("GATE_RUN_TIMEOUT_SECONDS", default=1800)
-# A target that does not answer is asked this often in a row, after pauses that double from the first.
+# The number of attempts when a target does not respond, and the initial delay, which doubles each
+# time.
 CARRY_OUT_TRIES = env_int("CARRY_OUT_TRIES", default=6)
 CARRY_OUT_RETRY_SECONDS = env_int("CARRY_OUT_RETRY_SECONDS", default=5)
-# How long a new pod may be unable to start before its rollout has failed; a first crash may pass.
+# How long a new pod may fail to start before the rollout fails. Allows for a transient crash.
 CARRY_OUT_PATIENCE_SECONDS = env_int("CARRY_OUT_PATIENCE_SECONDS", default=60)
-# How long new pods must stay ready before their rollout is done: a crash may take some seconds.
+# How long new pods must stay ready before the rollout succeeds. Catches crashes shortly after
+# startup.
 CARRY_OUT_STEADY_SECONDS = env_int("CARRY_OUT_STEADY_SECONDS", default=10)
-# Files that hold the secrets with which webhook executors are signed; targets name them.
+# A directory of signing secrets for webhook executors. Deployment targets refer to them by file
+# name.
 WEBHOOK_SECRETS_DIR = env_str("WEBHOOK_SECRETS_DIR", default="")
-# Sending the log to a SIEM (docs/siem.md): secrets and certificates that destinations name, and where their
-# files of JSON lines lie. Only the streamer reads the one and writes the other.
+# Audit log streaming (docs/siem.md): a directory of secrets and certificates for destinations. Only
+# the streamer reads it, and only the streamer writes JSON Lines files to STREAMING_ROOT.
 STREAMING_SECRETS_DIR = env_str("STREAMING_SECRETS_DIR", default=WEBHOOK_SECRETS_DIR)
-# Files with the tokens of CI systems and the secrets of webhooks that retraining triggers name.
+# A directory of CI tokens and webhook secrets for retraining triggers.
 RETRAINING_SECRETS_DIR = env_str("RETRAINING_SECRETS_DIR", default=WEBHOOK_SECRETS_DIR)
-# Files with the addresses of chat channels and the secrets that sign webhooks (docs/notifications.md).
+# A directory of chat webhook URLs and webhook signing secrets (docs/notifications.md).
 NOTIFICATION_SECRETS_DIR = env_str("NOTIFICATION_SECRETS_DIR", default=WEBHOOK_SECRETS_DIR)
-# Files with the secrets that sign the calls of CI systems (docs/gates.md). The web reads them.
+# A directory of secrets for verifying requests from CI systems (docs/gates.md). Read by the web
+# process.
 GATE_SECRETS_DIR = env_str("GATE_SECRETS_DIR", default=NOTIFICATION_SECRETS_DIR)
 # Who may bind a secret file that is unused and not named after a project (docs/secrets.md).
 SECRETS_FIRST_USE = env_choice(
     "SECRETS_FIRST_USE", ("projects", "administrators"), default="projects"
 )
-# The demo keeps its messages instead of sending them: what takes (channel, receiver, messages).
+# The demo stores notifications instead of sending them: the dotted path of a function that takes
+# (channel, receiver, messages).
 MESSAGES_STAY_IN = ""
 MAILBOX_URL = ""
 MAILBOX_ROOT = ""
 STREAMING_ROOT = env_str("STREAMING_ROOT", default=str(BASE_DIR / ".gatehouse" / "stream"))
-# Beyond these a destination is an alarm: the age of what it lacks, and how many entries it refused for good.
+# Alert thresholds for a streaming destination: the delivery lag and the number of undelivered
+# events.
 STREAMING_ALARM_SECONDS = env_int("STREAMING_ALARM_SECONDS", default=900, least=1)
 STREAMING_ALARM_DEAD_LETTERS = env_int("STREAMING_ALARM_DEAD_LETTERS", default=10, least=0)
 STATEMENT_TARGET = "deployments.statement.target_of"
-# What is and was in an environment: what a release would replace, the champion of a comparison, soak.
+# The module that provides deployment state and history, for replaced versions, champions and soak
+# times.
 DEPLOYED = "deployments.present"
 # The freezes, windows and policies that depend on an environment's settings.
 ENVIRONMENT_RULES = "releases.protection.rules"
 ACCESS_REMOVED_HANDLER = "integrations.notifications.pausing.pause_after_access_removed"
 TARGET_OBSTACLES = "deployments.obstacles.obstacles_of"
-# What Gatehouse may POST to besides public addresses (webhook executors inside the network).
+# Non-public hosts that Gatehouse may send requests to, such as internal webhook executors.
 OUTGOING_ALLOWED_HOSTS = env_list("OUTGOING_ALLOWED_HOSTS")
-# The demo's cluster, where there is one; and the owner's database address, which only the demo's
-# loader uses besides `migrate`.
+# The demo's sandbox cluster, and the schema owner's database URL, used only by `migrate` and the
+# demo loader.
 SANDBOX_CLUSTER_URL = env_str("SANDBOX_CLUSTER_URL", default="")
 SANDBOX_CLUSTER_CREDENTIALS = env_str("SANDBOX_CLUSTER_CREDENTIALS", default="")
 DATABASE_OWNER_URL = env_str("DATABASE_OWNER_URL", default="")
 PUBLIC_URL = env_str("PUBLIC_URL", default="http://localhost:8000")
 
-SILENCED_SYSTEM_CHECKS = ["guardian.W001"]  # the anonymous user is switched off on purpose
+SILENCED_SYSTEM_CHECKS = ["guardian.W001"]  # The anonymous user is disabled on purpose.
 
 LOGGING_CONFIG = None
-from portal.logging import configure_logging  # noqa: E402 -- needs nothing of the settings above
+from portal.logging import configure_logging  # noqa: E402 -- independent of the settings above
 
 configure_logging(
     as_json=env_bool("LOG_JSON", default=False), level=env_str("LOG_LEVEL", default="INFO")

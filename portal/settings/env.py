@@ -1,4 +1,4 @@
-"""Settings from the environment: read once, typed, refused at start when they make no sense."""
+"""Read typed settings from environment variables. Invalid values fail at startup."""
 
 import os
 from collections.abc import Sequence
@@ -8,10 +8,10 @@ from django.core.exceptions import ImproperlyConfigured
 
 
 def env_str(name: str, default: str | None = None) -> str:
-    """Return the variable, or the content of the file that ``<name>_FILE`` names (secrets).
+    """Return the variable, or the content of the file that ``<name>_FILE`` points to.
 
     Raises:
-        ImproperlyConfigured: neither is set and there is no default.
+        ImproperlyConfigured: Neither is set and there is no default.
     """
     path = os.environ.get(f"{name}_FILE")
     if path:
@@ -19,13 +19,13 @@ def env_str(name: str, default: str | None = None) -> str:
     value = os.environ.get(name, default)
     if value is None:
         raise ImproperlyConfigured(
-            f"Set {name} (or {name}_FILE, the path of a file that holds it)."
+            f"Set {name}, or set {name}_FILE to the path of a file that contains the value."
         )
     return value
 
 
 def env_bool(name: str, *, default: bool) -> bool:
-    """Return True or False; anything but these two words is refused."""
+    """Return a boolean. Accepts only ``True`` and ``False``."""
     value = os.environ.get(name, str(default))
     if value not in {"True", "False"}:
         raise ImproperlyConfigured(f"{name} must be True or False, not {value!r}.")
@@ -33,19 +33,19 @@ def env_bool(name: str, *, default: bool) -> bool:
 
 
 def env_int(name: str, *, default: int, least: int | None = None) -> int:
-    """Return a whole number; one below ``least`` is refused."""
+    """Return an integer, optionally enforcing a minimum."""
     value = os.environ.get(name, str(default))
     try:
         number = int(value)
     except ValueError as error:
-        raise ImproperlyConfigured(f"{name} must be a whole number, not {value!r}.") from error
+        raise ImproperlyConfigured(f"{name} must be an integer, not {value!r}.") from error
     if least is not None and number < least:
         raise ImproperlyConfigured(f"{name} must be at least {least}, not {number}.")
     return number
 
 
 def env_choice(name: str, choices: Sequence[str], *, default: str) -> str:
-    """Return one of the words; anything else is refused."""
+    """Return the value, which must be one of the choices."""
     value = os.environ.get(name, default)
     if value not in choices:
         raise ImproperlyConfigured(f"{name} must be {' or '.join(choices)}, not {value!r}.")
@@ -53,5 +53,5 @@ def env_choice(name: str, choices: Sequence[str], *, default: str) -> str:
 
 
 def env_list(name: str, *, default: str = "") -> list[str]:
-    """Return the comma-separated words."""
-    return [word.strip() for word in os.environ.get(name, default).split(",") if word.strip()]
+    """Split a comma-separated variable into a list."""
+    return [item.strip() for item in os.environ.get(name, default).split(",") if item.strip()]

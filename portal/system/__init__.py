@@ -1,1 +1,1 @@
-"""How the parts of the portal are, for those who look after it: every file in ``groups`` is one heading."""
+"""Health checks for the system status page. Each module in ``groups`` defines one section."""

@@ -1,4 +1,4 @@
-"""When the certificates end that the operator has mounted. Only workers can read them."""
+"""Track the expiry of mounted certificates. Only workers can read the files, so results are cached."""
 
 from base64 import b64decode
 from collections.abc import Iterator
@@ -27,29 +27,30 @@ _IN_KUBECONFIG: Final = (
 _LARGEST: Final = 1024 * 1024
 _KEY: Final = "certificates"
 _READ_EVERY: Final = 300
-"""Seconds."""
 
 
 def note_certificates() -> None:
-    """Read them, unless that was done in the last minutes."""
+    """Read and cache the expiry dates, at most once per refresh interval."""
     if cache.add(f"{_KEY}:read", 1, _READ_EVERY):
-        ends = {name: end for name, pem in _mounted() if (end := _end_of(pem))}
-        cache.set(_KEY, ends, 3 * _READ_EVERY)
+        expiry_dates = {
+            name: expires_at for name, pem in _mounted() if (expires_at := _end_of(pem))
+        }
+        cache.set(_KEY, expiry_dates, 3 * _READ_EVERY)
 
 
 def noted_certificates() -> dict[str, datetime] | None:
-    """Return their ends by where they are; None when no worker has read them lately."""
-    ends: dict[str, datetime] | None = cache.get(_KEY)
-    return ends
+    """Return the expiry dates by certificate location, or None if no recent result is cached."""
+    expiry_dates: dict[str, datetime] | None = cache.get(_KEY)
+    return expiry_dates
 
 
 def _mounted() -> Iterator[tuple[str, bytes]]:
     for setting in _SETTINGS:
-        if not (named := getattr(settings, setting)):
+        if not (value := getattr(settings, setting)):
             continue
-        place = Path(named)
-        for path in sorted(place.glob("*")) if place.is_dir() else [place]:
-            with suppress(OSError):  # whoever needs the file says that it cannot be read
+        location = Path(value)
+        for path in sorted(location.glob("*")) if location.is_dir() else [location]:
+            with suppress(OSError):  # The code that uses the file reports read errors.
                 if path.is_file() and path.stat().st_size <= _LARGEST:
                     name, content = f"{path.name} ({setting})", path.read_bytes()
                     yield name, content
@@ -59,20 +60,22 @@ def _mounted() -> Iterator[tuple[str, bytes]]:
 def _in_kubeconfig(name: str, content: bytes) -> Iterator[tuple[str, bytes]]:
     if b"-data" not in content:
         return
-    with suppress(yaml.YAMLError, AttributeError, KeyError, TypeError, ValueError):  # it is none
+    with suppress(
+        yaml.YAMLError, AttributeError, KeyError, TypeError, ValueError
+    ):  # Not a kubeconfig.
         document = yaml.safe_load(content)
-        for entries, kind, member in _IN_KUBECONFIG:
+        for entries, kind, field in _IN_KUBECONFIG:
             for entry in document.get(entries) or ():
-                if encoded := (entry[kind] or {}).get(member):
+                if encoded := (entry[kind] or {}).get(field):
                     yield f"{name}, {kind} {entry['name']}", b64decode(encoded)
 
 
 def _end_of(pem: bytes) -> datetime | None:
-    """Return when a chain's first link ends, or the last of several authorities; None without any."""
+    """Return a chain's earliest expiry or a CA bundle's latest, or None without certificates."""
     try:
         certificates = load_pem_x509_certificates(pem)
     except ValueError:
         return None
-    ends = [each.not_valid_after_utc for each in certificates]
+    expiry_dates = [certificate.not_valid_after_utc for certificate in certificates]
     is_chain = certificates[0].issuer != certificates[0].subject
-    return min(ends) if is_chain else max(ends)
+    return min(expiry_dates) if is_chain else max(expiry_dates)

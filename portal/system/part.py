@@ -1,4 +1,4 @@
-"""What is said of a part."""
+"""Data types for the system status page."""
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
@@ -6,26 +6,26 @@ from enum import StrEnum
 
 
 class How(StrEnum):
-    """How a part is."""
+    """The health of a component."""
 
     GOOD = "good"
     NOTICE = "notice"
     """Working, but an administrator should review it. Does not trigger alerts."""
     BAD = "bad"
     UNKNOWN = "unknown"
-    """Nobody could tell."""
+    """The check could not determine the status."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Part:
-    """One thing that must work.
+    """The result of checking one component.
 
     Attributes:
-        name: as people call it.
-        how: how it is.
-        sentence: what it does, or its last error in words.
-        next_step: what to do about it.
-        url: the page where that is done, or where there is more.
+        name: The display name.
+        status: The component's health.
+        message: The component's purpose, or its last error.
+        next_step: How to fix the problem.
+        url: A page with details or the relevant settings.
     """
 
     name: str
@@ -37,13 +37,13 @@ class Part:
 
 @dataclass(frozen=True, kw_only=True)
 class Group:
-    """Parts of one kind.
+    """A section of the status page.
 
     Attributes:
-        title: the heading.
-        position: where it stands.
-        parts: looks at them; the same few queries for any number.
-        nothing: what is said where there is none.
+        title: The heading.
+        position: The display order.
+        check: Checks the components, in a constant number of queries.
+        empty_message: Shown if there are no components.
     """
 
     title: str

@@ -1,4 +1,4 @@
-"""Finds the groups: every file in ``groups`` is one."""
+"""Discover the status page sections in the ``groups`` package."""
 
 from functools import cache
 
@@ -9,6 +9,6 @@ from portal.system.part import Group
 
 @cache
 def known_groups() -> tuple[Group, ...]:
-    """Return them in the order of the page."""
-    found = [module.GROUP for module in load_modules(groups)]
-    return tuple(sorted(found, key=lambda each: each.position))
+    """Return the groups in display order."""
+    discovered = [module.GROUP for module in load_modules(groups)]
+    return tuple(sorted(discovered, key=lambda group: group.position))

@@ -1,4 +1,4 @@
-"""After a restore: what the log tells of and the tables do not know, and the confirmation of what runs."""
+"""Restore recovery: list deployments missing from a restored database and confirm the live state."""
 
 from typing import Any
 
@@ -14,25 +14,26 @@ from releases.rows import SHOWN_WITH, row_of
 
 
 class AfterRestorePage(Page):
-    """``/after-restore/``: for administrators of the portal."""
+    """``/after-restore/``: for administrators only."""
 
     template_name = "portal/after_restore.html"
 
     def back(self) -> str:
-        """Return the address of this page."""
         return reverse("portal:after-restore")
 
     def context(self) -> dict[str, Any]:
-        """Show what was lost, and what becomes of the changes that wait."""
+        """List the lost deployments and the change requests that they supersede."""
         if not administers(self.caller):
             raise Http404
         if not why_nothing_begins():
             return {"is_held": False}
-        found = consequences()
+        impact = consequences()
         return {
             "is_held": True,
-            "lost": found.lost,
-            "overtaken": [row_of(each) for each in found.overtaken.select_related(*SHOWN_WITH)],
+            "lost": impact.lost,
+            "overtaken": [
+                row_of(request) for request in impact.overtaken.select_related(*SHOWN_WITH)
+            ],
         }
 
 
@@ -40,5 +41,5 @@ class ConfirmWhatRuns(PageAction, AfterRestorePage):
     """``/after-restore/confirm/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Let changes be carried out again."""
+        """Confirm the live state and resume deployments."""
         return confirm_what_runs(by=self.caller)

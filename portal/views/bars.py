@@ -1,4 +1,4 @@
-"""What is barred: the list, and of each bar what it stopped and where its content runs."""
+"""Quarantine pages: the list, and each quarantine's blocked requests and affected environments."""
 
 from typing import Any
 
@@ -30,9 +30,9 @@ class BarsPage(Page):
     template_name = "portal/bars.html"
 
     def context(self) -> dict[str, Any]:
-        """List them, newest first; the lifted ones too."""
-        shown = slice_of(_visible(self), self.request, descending=True, size=PAGE_SIZE)
-        return {"shown": shown}
+        """List all quarantines, including removed ones, newest first."""
+        page_slice = slice_of(_visible(self), self.request, descending=True, size=PAGE_SIZE)
+        return {"shown": page_slice}
 
 
 class BarPage(Page):
@@ -42,58 +42,63 @@ class BarPage(Page):
 
     @cached_property
     def bar(self) -> Bar:
-        """The bar of the address; 404 for one that may not be seen."""
+        """The quarantine in the URL. Raises 404 if the user cannot see it."""
         return get_object_or_404(_visible(self), pk=self.kwargs["pk"])
 
     def back(self) -> str:
-        """Return the address of this page."""
         return reverse("portal:bar", args=[self.kwargs["pk"]])
 
     def context(self) -> dict[str, Any]:
-        """Show why, what it stopped, and where its content runs."""
-        bar = get_object_or_404(_visible(self), pk=self.bar.pk)  # as it is after a refused action
-        is_standing = bar.lifted_at is None
-        mine = Project.objects.visible_to(self.caller)
-        where = mine if bar.everywhere else mine.filter(pk=bar.project_id)
-        stopped = ChangeRequest.objects.filter(containing(bar.digest), project__in=where)
+        """Show the reason, the blocked requests and the affected environments."""
+        quarantine = get_object_or_404(
+            _visible(self), pk=self.bar.pk
+        )  # Reload after a failed action.
+        is_active = quarantine.lifted_at is None
+        visible_projects = Project.objects.visible_to(self.caller)
+        projects = (
+            visible_projects
+            if quarantine.everywhere
+            else visible_projects.filter(pk=quarantine.project_id)
+        )
+        blocked = ChangeRequest.objects.filter(containing(quarantine.digest), project__in=projects)
         return {
-            "bar": bar,
-            "crumbs": [("Barred", reverse("portal:bars"))],
+            "bar": quarantine,
+            "crumbs": [("Quarantine", reverse("portal:bars"))],
             "places": [
-                place.environment
-                for place in (barred_places(lambda: where) if is_standing else [])
-                if bar.pk in {each.bar.pk for each in place.bars}
+                affected.environment
+                for affected in (barred_places(lambda: projects) if is_active else [])
+                if quarantine.pk in {match.bar.pk for match in affected.bars}
             ],
             "stopped": [
-                row_of(each, ask=held_up_by(each))
-                for each in stopped.filter(state__in=OPEN)
+                row_of(request, ask=held_up_by(request))
+                for request in blocked.filter(state__in=OPEN)
                 .select_related(*SHOWN_WITH)
                 .order_by("-number")[:MOST]
             ]
-            if is_standing
+            if is_active
             else [],
-            "form": LiftForm() if is_standing and self._may_lift(bar) else None,
+            "form": LiftForm() if is_active and self._may_lift(quarantine) else None,
         }
 
-    def _may_lift(self, bar: Bar) -> bool:
-        if bar.everywhere and not allowed_portal(self.caller, PortalPermission.BAR_EVERYWHERE):
+    def _may_lift(self, quarantine: Bar) -> bool:
+        if quarantine.everywhere and not allowed_portal(
+            self.caller, PortalPermission.BAR_EVERYWHERE
+        ):
             return False
-        return allowed(self.caller, Permission.BAR_CONTENT, bar.project)
+        return allowed(self.caller, Permission.BAR_CONTENT, quarantine.project)
 
 
 class LiftBar(PageAction, BarPage):
     """``/bars/<id>/lift/``."""
 
     def form(self, data: Any = None) -> forms.Form:
-        """Return the form with what was typed."""
         return LiftForm(data)
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Lift it."""
         lift_bar(self.bar, **fields, by=self.caller)
-        return "The bar is lifted. What it stopped goes on once everybody has signed again."
+        return "Quarantine removed. Blocked requests continue once they are approved again."
 
 
 def _visible(page: Page) -> "QuerySet[Bar]":
-    bars = Bar.objects.redacted_for(page.caller)
-    return bars.select_related("project", "barred_by", "lifted_by")
+    quarantines = Bar.objects.redacted_for(page.caller)
+    return quarantines.select_related("project", "barred_by", "lifted_by")

@@ -1,4 +1,4 @@
-"""The page of one change request, its live part, and what people decide on it."""
+"""The change request page, its polling endpoint and its actions."""
 
 import json
 from http import HTTPStatus
@@ -44,86 +44,88 @@ class ChangeRequestPage(Page):
 
     @property
     def number(self) -> int:
-        """The number of the address."""
+        """The change request number in the URL."""
         return int(self.kwargs["number"])
 
     def story(self) -> Story:
-        """Read it afresh; 404 for one that may not be seen."""
-        story = Story.of(self.number, self.caller)
-        if story is None:
-            raise Http404("There is no such change request.")
-        return story
+        """Load the change request without caching. Raises 404 if the user cannot see it."""
+        detail = Story.of(self.number, self.caller)
+        if detail is None:
+            raise Http404("Change request not found.")
+        return detail
 
     def context(self) -> dict[str, Any]:
-        """Return everything the page shows."""
         return whole(self.story())
 
     def back(self) -> str:
-        """Return the page's own address."""
         return reverse("portal:change-request", args=[self.number])
 
 
 class LiveChangeRequest(ChangeRequestPage):
-    """``/change-requests/CR-12/live/``: what changed since the page was drawn, for htmx."""
+    """``/change-requests/CR-12/live/``: the htmx polling endpoint."""
 
     template_name = "portal/change_request/live.html"
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Answer 204 when nothing changed, and 286 when nothing will change any more."""
-        story = self.story()
-        is_acting = story.change_request.state in BEGUN
-        if request.GET.get("version") == version_of(story) and story.is_under_way and not is_acting:
+        """Return 204 if nothing changed, and 286 to stop polling once the request has ended."""
+        detail = self.story()
+        is_deploying = detail.change_request.state in BEGUN
+        if (
+            request.GET.get("version") == version_of(detail)
+            and detail.is_under_way
+            and not is_deploying
+        ):
             return HttpResponse(status=HTTPStatus.NO_CONTENT)
-        has_ended = not story.is_under_way
-        context = whole(story) if has_ended else changing(story)
+        has_ended = not detail.is_under_way
+        context = whole(detail) if has_ended else changing(detail)
         decision: Decision = context["decision"]
-        drawn_in = request.GET.get("version", "").partition("-")[0]
-        context["draw_rulings"] = not is_acting or drawn_in != story.change_request.state
-        context["draw_changes"] = has_ended  # what ran now is what ran before
+        rendered_state = request.GET.get("version", "").partition("-")[0]
+        context["draw_rulings"] = not is_deploying or rendered_state != detail.change_request.state
+        context["draw_changes"] = has_ended  # The current version is now the previous one.
         context["draw_decision"] = request.GET.get("decision") != decision.key
         status = STOP_POLLING if has_ended else HTTPStatus.OK
         return render(request, self.template_name, context, status=status)
 
 
 class Decide(PageAction, ChangeRequestPage):
-    """A yes or a no. What is refused is said on the page as it stands then, never on the one they saw."""
+    """Base view for approving and rejecting. Errors are shown with the request's current state."""
 
     decision: ClassVar[ApprovalDecision]
 
     def form_of(self, request: HttpRequest) -> type[DecisionForm]:
-        """Return the form that was sent."""
+        """Return the class of the submitted form."""
         return DecisionForm
 
     def decide(self, statement_digest: str, comment: str) -> ChangeRequest:
-        """Call the action."""
+        """Record the approval or rejection."""
         raise NotImplementedError
 
     def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Decide, and show the page anew."""
-        self.story()  # 404 before anything else
+        """Record the decision and redirect to the change request."""
+        self.story()  # Check visibility first.
         form = self.form_of(request)(request.POST)
         if not form.is_valid():
             return self.again(form, HTTPStatus.UNPROCESSABLE_ENTITY)
         digest, comment = form.cleaned_data["statement_digest"], form.cleaned_data["comment"]
         try:
             decided = self.decide(digest, comment)
-        except InvalidInput as refusal:
-            return self.again(form, write_into(form, refusal))
-        except REFUSALS as refusal:
-            if isinstance(refusal, Conflict | WrongMoment) and self._was_done(digest):
-                return redirect(self.back())  # pressed twice
-            if isinstance(refusal, StaleStatement):
-                reevaluate(self.number, why="somebody was about to sign", by=the_portal())
-            return self.again(form, status_of(refusal), refusal=refusal)
+        except InvalidInput as error:
+            return self.again(form, write_into(form, error))
+        except REFUSALS as error:
+            if isinstance(error, Conflict | WrongMoment) and self._was_done(digest):
+                return redirect(self.back())  # Duplicate submission.
+            if isinstance(error, StaleStatement):
+                reevaluate(self.number, why="an approval was attempted", by=the_portal())
+            return self.again(form, status_of(error), refusal=error)
         messages.success(request, self.done(decided))
         return redirect(self.back())
 
     def done(self, change_request: ChangeRequest) -> str:
-        """Return the sentence that says what was done."""
+        """Return the success message."""
         raise NotImplementedError
 
-    def again(self, form: DecisionForm, status: int, **instead: Any) -> HttpResponse:
-        """Show the page as it stands now, with what was typed and the statement of now."""
+    def again(self, form: DecisionForm, status: int, **overrides: Any) -> HttpResponse:
+        """Render the page with the user's input and the current statement digest."""
         context = self.context()
         decision: Decision = context["decision"]
         form.data = {**self.request.POST.dict(), "statement_digest": decision.statement_digest}
@@ -133,7 +135,7 @@ class Decide(PageAction, ChangeRequestPage):
         else:
             decision.form = form
         return render(
-            self.request, self.template_name, {**context, **instead, "poll": ""}, status=status
+            self.request, self.template_name, {**context, **overrides, "poll": ""}, status=status
         )
 
     def _was_done(self, digest: str) -> bool:
@@ -152,18 +154,15 @@ class Approve(Decide):
     decision = ApprovalDecision.APPROVED
 
     def decide(self, statement_digest: str, comment: str) -> ChangeRequest:
-        """Sign yes."""
         return approve(
             self.number, statement_digest=statement_digest, comment=comment, by=self.caller
         )
 
     def done(self, change_request: ChangeRequest) -> str:
-        """Say whether others have to sign as well."""
+        """Report whether more approvals are required."""
         if change_request.state == ChangeRequestState.AWAITING_APPROVAL:
-            return f"You approved {change_request.label}. Others have to sign as well."
-        return (
-            f"You approved {change_request.label}, and every rule is met: {begins(change_request)}."
-        )
+            return f"You approved {change_request.label}. More approvals are required."
+        return f"You approved {change_request.label}. All approval rules are met: {begins(change_request)}."
 
 
 class Reject(Decide):
@@ -172,18 +171,16 @@ class Reject(Decide):
     decision = ApprovalDecision.REJECTED
 
     def form_of(self, request: HttpRequest) -> type[DecisionForm]:
-        """Return the form that was sent: the one with both buttons, or the one with the no alone."""
+        """Distinguish the reject-only form from the form with both buttons."""
         return RejectForm if "alone" in request.POST else DecisionForm
 
     def decide(self, statement_digest: str, comment: str) -> ChangeRequest:
-        """Sign no."""
         return reject(
             self.number, statement_digest=statement_digest, comment=comment, by=self.caller
         )
 
     def done(self, change_request: ChangeRequest) -> str:
-        """Say that it is final."""
-        return f"You rejected {change_request.label}. A new request can be made from it."
+        return f"You rejected {change_request.label}. It can be copied to a new request."
 
 
 class Withdraw(PageAction, ChangeRequestPage):
@@ -193,51 +190,46 @@ class Withdraw(PageAction, ChangeRequestPage):
     form_name = "withdraw_form"
 
     def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Take it back."""
-        self.story()  # 404 before anything else
+        self.story()  # Check visibility first.
         return super().post(request, **kwargs)
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Call the action."""
-        taken_back = withdraw(self.number, comment=fields["comment"], by=self.caller)
-        return f"{taken_back.label} is withdrawn."
+        withdrawn = withdraw(self.number, comment=fields["comment"], by=self.caller)
+        return f"{withdrawn.label} was withdrawn."
 
 
 class Talk(PageAction, ChangeRequestPage):
-    """``/change-requests/CR-12/comment/``: say something, ask somebody, or ask for changes."""
+    """``/change-requests/CR-12/comment/``: comment, ask a question or request changes."""
 
     form_name = "talk_form"
 
     def form(self, data: Any = None) -> forms.Form:
-        """Return the form with whom one can ask; 404 for a request that may not be seen."""
+        """Return the comment form. Raises 404 if the user cannot see the request."""
         return talk_form(self.story(), data)
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Call the action."""
         kind, _, name = (fields.pop("whom") or "").partition(":")
         models = {"person": (User, "username"), "role": (Role, "slug")}
         if kind in models:
             model, key = models[kind]
             fields[kind] = model._default_manager.get(**{key: name})
         comment(self.number, **fields, by=self.caller)
-        return "It is said."
+        return "Comment added."
 
 
 class ReviewEmergency(PageAction, ChangeRequestPage):
-    """``/change-requests/CR-12/review/``: what a look back at an emergency change found."""
+    """``/change-requests/CR-12/review/``: the post-incident review of an emergency change."""
 
     form_class: ClassVar[type[forms.Form] | None] = ReviewForm
     form_name = "review_form"
 
     def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Write down the review."""
-        self.story()  # 404 before anything else
+        self.story()  # Check visibility first.
         return super().post(request, **kwargs)
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Call the action."""
         review_emergency(self.number, **fields, by=self.caller)
-        return "Your review is recorded."
+        return "Review submitted."
 
 
 class OverrideCalendar(PageAction, ChangeRequestPage):
@@ -247,14 +239,12 @@ class OverrideCalendar(PageAction, ChangeRequestPage):
     form_name = "override_form"
 
     def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Let it through what holds it."""
-        self.story()  # 404 before anything else
+        self.story()  # Check visibility first.
         return super().post(request, **kwargs)
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Call the action."""
-        through = override(self.number, **fields, by=self.caller)
-        return f"{through.label} goes through what held it. Everybody who signed is shown why."
+        overridden = override(self.number, **fields, by=self.caller)
+        return f"Restrictions overridden for {overridden.label}. Its approvers can see your reason."
 
     def refused(self, error: DomainError | NotRecordable, form: forms.Form | None) -> HttpResponse:
         """Keep the reason, and bind the form to the restrictions that the page shows now."""
@@ -266,20 +256,21 @@ class OverrideCalendar(PageAction, ChangeRequestPage):
 
 
 class Attest(PageAction, ChangeRequestPage):
-    """``/change-requests/CR-12/attest/``: a person says how a deployment by hand went."""
+    """``/change-requests/CR-12/attest/``: report the result of a manual deployment or check."""
 
     form_class: ClassVar[type[forms.Form] | None] = AttestForm
     form_name = "attest_form"
 
     def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """End the deployment by a person's word."""
-        self.story()  # 404 before anything else
+        self.story()  # Check visibility first.
         return super().post(request, **kwargs)
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Call the action on the last attempt."""
-        last = Deployment.objects.filter(change_request_id=self.number).order_by("-id").first()
-        if last is None:
-            raise WrongMoment("Nothing is being carried out yet, so there is nothing to attest.")
-        attest(last.pk, **fields, by=self.caller)
-        return "Your word is recorded."
+        """Record the result for the latest deployment attempt."""
+        deployment = (
+            Deployment.objects.filter(change_request_id=self.number).order_by("-id").first()
+        )
+        if deployment is None:
+            raise WrongMoment("Cannot report a result because the deployment has not started.")
+        attest(deployment.pk, **fields, by=self.caller)
+        return "Result submitted."

@@ -1,4 +1,4 @@
-"""All changes that somebody may see: the list, and the same as a file."""
+"""The cross-project list of change requests and its CSV export."""
 
 from http import HTTPStatus
 from typing import Any, Final
@@ -22,10 +22,10 @@ QUESTIONS: Final = {
     "All": {},
     "Open": {"state": "open"},
     "Scheduled": {"state": "scheduled"},
-    "Decided by me": {"person": ME, "part": "decided"},
-    "With my work": {"person": ME, "part": "made"},
+    "Reviewed by me": {"person": ME, "part": "decided"},
+    "My contributions": {"person": ME, "part": "made"},
 }
-"""What is asked every day, by its title."""
+"""The query parameters of each quick filter, by tab label."""
 
 
 class ChangesPage(Page):
@@ -34,17 +34,17 @@ class ChangesPage(Page):
     template_name = "portal/changes.html"
 
     def asked(self) -> ChangesFilter:
-        """Return the question in the address."""
+        """Return the filter form for the query string."""
         names = ChangesFilter.base_fields
-        given = any(self.request.GET.get(name) for name in names)
-        return ChangesFilter(self.request.GET if given else None, reader=self.caller)
+        is_filtered = any(self.request.GET.get(name) for name in names)
+        return ChangesFilter(self.request.GET if is_filtered else None, reader=self.caller)
 
     def context(self) -> dict[str, Any]:
-        """List them, newest first."""
-        asked = self.asked()
+        """List the matching requests, newest first."""
+        filter_form = self.asked()
         visible = ChangeRequest.objects.visible_to(self.caller)
-        shown: Slice[Any] = slice_of(
-            asked.among(visible),
+        page_slice: Slice[Any] = slice_of(
+            filter_form.among(visible),
             self.request,
             key="number",
             descending=True,
@@ -52,10 +52,10 @@ class ChangesPage(Page):
             read=rows.listed,
         )
         return {
-            "filter": asked,
+            "filter": filter_form,
             "has_more": any(self.request.GET.get(name) for name in FOLDED),
-            "shown": shown,
-            "requests": [row_of(each, ask=held_up_by(each)) for each in shown.rows],
+            "shown": page_slice,
+            "requests": [row_of(row, ask=held_up_by(row)) for row in page_slice.rows],
             "reset_url": self.request.path,
             "questions": self._questions(),
             "export_url": f"{reverse('portal:changes-file')}?{self._query()}",
@@ -63,36 +63,36 @@ class ChangesPage(Page):
 
     def _query(self) -> str:
         names = ChangesFilter.base_fields
-        return urlencode({name: said for name in names if (said := self.request.GET.get(name))})
+        return urlencode({name: value for name in names if (value := self.request.GET.get(name))})
 
     def _questions(self) -> list[dict[str, Any]]:
-        here = self._query()
+        current_query = self._query()
         return [
             {
                 "label": title,
-                "url": f"{self.request.path}?{urlencode(question)}",
-                "is_current": urlencode(question) == here,
+                "url": f"{self.request.path}?{urlencode(params)}",
+                "is_current": urlencode(params) == current_query,
             }
-            for title, question in QUESTIONS.items()
+            for title, params in QUESTIONS.items()
         ]
 
 
 class ChangesFile(ChangesPage):
-    """``/change-requests/export.csv``: what the list's page asks for."""
+    """``/change-requests/export.csv``: accepts the same filters as the list."""
 
     def get(self, request: HttpRequest, **kwargs: Any) -> Any:
-        """Send it as it is read."""
-        asked = self.asked()
-        if asked.is_bound and not asked.is_valid():
+        """Stream the CSV file."""
+        filter_form = self.asked()
+        if filter_form.is_bound and not filter_form.is_valid():
             return HttpResponse(
-                asked.errors.as_text(),
+                filter_form.errors.as_text(),
                 status=HTTPStatus.UNPROCESSABLE_ENTITY,
                 content_type="text/plain; charset=utf-8",
             )
-        found = asked.among(ChangeRequest.objects.visible_to(self.caller))
+        requests = filter_form.among(ChangeRequest.objects.visible_to(self.caller))
         name = f"changes-{timezone.localdate():%Y-%m-%d}.csv"
         return StreamingHttpResponse(
-            lines_of(found),
+            lines_of(requests),
             content_type="text/csv; charset=utf-8",
             headers={"Content-Disposition": f'attachment; filename="{name}"'},
         )

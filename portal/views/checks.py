@@ -1,4 +1,4 @@
-"""Would this go? What a change request would meet, without making one."""
+"""The dry run page: evaluate a change request without creating it."""
 
 from http import HTTPStatus
 from typing import Any
@@ -18,64 +18,66 @@ from releases.views.change_requests import NewChangeRequest
 
 
 class CheckPage(ProjectPage):
-    """``/projects/<slug>/check/``; the form of a new request posts here. Nothing is written."""
+    """``/projects/<slug>/check/``: the new request form posts here. Nothing is saved."""
 
     template_name = "portal/check.html"
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Show what ``?release=&environment=&kind=`` would meet; without these, the form."""
+        """Evaluate ``?release=&environment=&kind=``, or redirect to the form if they are invalid."""
         if not CheckForm(request.GET).is_valid():
             return redirect("releases:new-change-request", self.project.slug)
         return self.show()
 
     def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Show it for what was typed."""
+        """Evaluate the submitted form."""
         if not CheckForm(request.POST).is_valid():
             return self._form_again()
         return self.show(HTTPStatus.OK)
 
     def _form_again(self) -> HttpResponse:
-        """Show the form of a new request with what was typed and what is wrong with it."""
+        """Render the new request form with the user's input and its errors."""
         page = NewChangeRequest()
         page.setup(self.request, **self.kwargs)
         form = page.form(self.request.POST)
         return page.show(HTTPStatus.UNPROCESSABLE_ENTITY, form=form)
 
     def context(self) -> dict[str, Any]:
-        """Evaluate it as if whoever looks had asked now."""
+        """Evaluate the request as if the current user submitted it now."""
         form = CheckForm(self.request.POST or self.request.GET)
         form.is_valid()
-        asked = form.cleaned_data
-        release = self.project.releases.filter(pk=asked["release"]).first()
-        environment = self.project.environments.filter(pk=asked["environment"]).first()
+        data = form.cleaned_data
+        release = self.project.releases.filter(pk=data["release"]).first()
+        environment = self.project.environments.filter(pk=data["environment"]).first()
         if release is None or environment is None:
-            raise InvalidInput("This release or environment is not here any more.")
+            raise InvalidInput("The release or environment no longer exists.")
         release.project = environment.project = self.project
-        found = would_go(
+        evaluation = would_go(
             release,
             environment,
-            kind=asked["kind"] or "promotion",
-            not_before=asked["not_before"],
+            kind=data["kind"] or "promotion",
+            not_before=data["not_before"],
             by=self.caller,
         )
-        opens = found.start.next_opening
-        back = reverse("releases:new-change-request", args=[self.project.slug])
-        kind = f"&kind={asked['kind']}" if asked["kind"] else ""
+        next_opening = evaluation.start.next_opening
+        form_url = reverse("releases:new-change-request", args=[self.project.slug])
+        kind = f"&kind={data['kind']}" if data["kind"] else ""
         return {
             **super().context(),
             "release": release,
             "environment": environment,
-            "found": found,
-            "gates": gate_rows(results_of(found), found.policy, release),
-            "rules": rule_rows(rules_as_read(found), {}),
-            "begins": f"It could begin on {opens:%Y-%m-%d %H:%M} UTC." if opens else "",
+            "found": evaluation,
+            "gates": gate_rows(results_of(evaluation), evaluation.policy, release),
+            "rules": rule_rows(rules_as_read(evaluation), {}),
+            "begins": f"Deployment could start on {next_opening:%Y-%m-%d %H:%M} UTC."
+            if next_opening
+            else "",
             "typed": _typed(self.request.POST),
-            "ask_url": f"{back}?release={release.pk}&environment={environment.pk}{kind}",
+            "ask_url": f"{form_url}?release={release.pk}&environment={environment.pk}{kind}",
         }
 
 
 def _typed(form: QueryDict) -> list[tuple[str, str]]:
-    """Return what stood in the form of a new request, so that it can be sent there as it is."""
+    """Return the submitted fields, so that the page can resubmit them as a real request."""
     return [
         (name, str(value))
         for name, values in form.lists()

@@ -1,4 +1,4 @@
-"""The page that people see when the portal cannot answer."""
+"""The server error handler."""
 
 import sys
 from http import HTTPStatus
@@ -12,11 +12,10 @@ from django.views.defaults import server_error
 from audit.restored import RestoredFromBackup
 
 AGAIN_AFTER: Final = 5
-"""Seconds."""
 
 
 def failed(request: HttpRequest) -> HttpResponse:
-    """Say what is the matter, as far as it may be said. Asks no database: it may be what is away."""
+    """Render a 503 page for database outages, otherwise a 500 page. Runs no queries."""
     error = sys.exc_info()[1]
     if isinstance(error, OperationalError | InterfaceError):
         restored = str(error) if isinstance(error, RestoredFromBackup) else ""

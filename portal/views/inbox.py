@@ -1,4 +1,4 @@
-"""The first page: what concerns whoever looks, over all their projects."""
+"""The home page: the user's inbox across all projects."""
 
 from collections.abc import Sequence
 from http import HTTPStatus
@@ -17,7 +17,6 @@ from portal.inbox.leads import leads_for
 from releases.cards.overdue import CardNotice, notices_for
 
 LONGEST_PAGE: Final = 4
-"""Digits of a page's number."""
 
 
 class InboxPage(Page):
@@ -26,13 +25,13 @@ class InboxPage(Page):
     template_name = "portal/inbox.html"
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Show it; a browser that goes back asks again, so that nothing stands there that is done."""
-        answer = self.show()
-        answer["Cache-Control"] = "private, no-store"
-        return answer
+        """Disable caching, so that the browser's Back button does not show completed tasks."""
+        response = self.show()
+        response["Cache-Control"] = "private, no-store"
+        return response
 
     def context(self) -> dict[str, Any]:
-        """Return the sections, and where to begin for somebody who has nothing here yet."""
+        """Return the sections, or quick links if the inbox is empty."""
         page = _page(self.request.GET.get("page", ""))
         inbox = read_inbox(self.caller, page)
         if page and not inbox.sections:
@@ -40,7 +39,7 @@ class InboxPage(Page):
         cards = tuple(notices_for(self.caller))
         return {
             "inbox": inbox,
-            "waits": any(each.section.waits for each in inbox.sections),
+            "waits": any(section.section.waits for section in inbox.sections),
             "page": page + 1,
             "newer_url": f"{reverse('portal:inbox')}?page={page}" if page else "",
             "older_url": f"{reverse('portal:inbox')}?page={page + 2}" if inbox.has_more else "",
@@ -59,24 +58,24 @@ class InboxPage(Page):
         }
 
 
-def _page(asked: str) -> int:
-    """Return the place of the page that was asked for, the first being 0."""
-    return max(0, int(asked) - 1) if asked.isdecimal() and len(asked) <= LONGEST_PAGE else 0
+def _page(value: str) -> int:
+    """Parse the page parameter into a zero-based index."""
+    return max(0, int(value) - 1) if value.isdecimal() and len(value) <= LONGEST_PAGE else 0
 
 
 def _version(inbox: Inbox, cards: Sequence[CardNotice]) -> str:
-    """Return what an open page compares: nothing changed while it is the same."""
-    shown = [(each.section.name, each.requests) for each in inbox.sections]
-    return f"{crc32(repr((shown, inbox.has_more, cards)).encode()):08x}"
+    """Return a fingerprint that changes whenever the inbox content changes."""
+    content = [(section.section.name, section.requests) for section in inbox.sections]
+    return f"{crc32(repr((content, inbox.has_more, cards)).encode()):08x}"
 
 
 class LiveInbox(InboxPage):
-    """``/inbox/``: the same for an open page, for htmx."""
+    """``/inbox/``: the htmx polling endpoint."""
 
     template_name = "portal/inbox_live.html"
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Answer 204 when nothing changed."""
+        """Return 204 if nothing changed."""
         context = self.context()
         if request.GET.get("version") == context["version"]:
             return HttpResponse(status=HTTPStatus.NO_CONTENT)

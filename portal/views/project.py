@@ -1,4 +1,4 @@
-"""A project's page: its environments side by side, what runs in each, and what is on its way."""
+"""The project overview: each environment's deployed release and open requests."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
@@ -31,24 +31,24 @@ from releases.states import UNDER_WAY, ChangeRequestState
 RECENT: Final = 6
 MOST_UNDER_WAY: Final = 100
 WAITING_SHOWN: Final = 3
-"""Change requests on the card of an environment."""
+"""The limit for each environment card."""
 
 
 def _shown_requests(project: Project) -> list[ChangeRequest]:
-    """The newest ones, what goes on, and emergencies to be reviewed."""
+    """Return the latest requests, those in progress, and emergency changes awaiting review."""
     newest = ChangeRequest.objects.filter(project=project).order_by("-number").values("pk")
-    shown = newest[:RECENT].union(
+    ids = newest[:RECENT].union(
         newest.filter(state__in=UNDER_WAY)[:MOST_UNDER_WAY],
         newest.filter(review__isnull=False, review__reviewed_at=None)[:RECENT],
         all=True,
     )
-    found = ChangeRequest.objects.filter(pk__in=shown).order_by("-number")
-    return list(found.select_related("release", "requested_by", "review__owner"))
+    requests = ChangeRequest.objects.filter(pk__in=ids).order_by("-number")
+    return list(requests.select_related("release", "requested_by", "review__owner"))
 
 
 @dataclass(kw_only=True)
 class Card:
-    """What ``components/environment_card.html`` draws."""
+    """Context for ``components/environment_card.html``."""
 
     name: str
     tier: str
@@ -74,18 +74,20 @@ class OverviewPage(ProjectPage):
 
     @property
     def crumbs(self) -> list[tuple[str, str]]:
-        """The way here."""
+        """The breadcrumbs, without the project itself."""
         return super().crumbs[:-1]
 
     def context(self) -> dict[str, Any]:
-        """Show the environments, and what happened lately."""
+        """Show the environments and recent activity."""
         environments = Environment.objects.filter(project=self.project).order_by("position")
-        everywhere = list(with_sight(environments.select_related("target")))
-        standing = what_runs(each for each in everywhere if each.retired_at is None)
-        requests, barred = self._requests(everywhere), barred_in(standing)
-        waiting = _waiting(requests)
+        all_environments = list(with_sight(environments.select_related("target")))
+        states = what_runs(
+            environment for environment in all_environments if environment.retired_at is None
+        )
+        requests, quarantines = self._requests(all_environments), barred_in(states)
+        in_progress = _waiting(requests)
         now = timezone.now()
-        calendars = calendars_of([environment for environment, _ in standing], at=now)
+        calendars = calendars_of([environment for environment, _ in states], at=now)
         releases = Release.objects.filter(project=self.project).select_related("sealed_by")
         return {
             **super().context(),
@@ -93,29 +95,35 @@ class OverviewPage(ProjectPage):
                 with_holds(
                     with_bars(
                         seen(
-                            self._card(environment, standing, runs, waiting), sight_of(environment)
+                            self._card(environment, states, state, in_progress),
+                            sight_of(environment),
                         ),
-                        barred[environment.pk],
+                        quarantines[environment.pk],
                     ),
                     of_calendar(calendars[environment.pk], now),
                 )
-                for environment, runs in standing
+                for environment, state in states
             ],
             "is_being_set_up": self.permissions.may(Permission.MANAGE_PROJECT)
             and self.project.archived_at is None
-            and not any(runs.release_id for _, runs in standing),
-            "retired": [each for each in everywhere if each.retired_at is not None],
+            and not any(state.release_id for _, state in states),
+            "retired": [
+                environment
+                for environment in all_environments
+                if environment.retired_at is not None
+            ],
             "emergencies": _emergencies(requests),
             "recent": [
-                row_of(each, ask=held_up_by(each), with_risk=False) for each in requests[:RECENT]
+                row_of(request, ask=held_up_by(request), with_risk=False)
+                for request in requests[:RECENT]
             ],
             "releases": [
                 {
-                    "release": each,
-                    "by": each.sealed_by.display_name,
-                    "kind": kind_of(each.sealed_by),
+                    "release": release,
+                    "by": release.sealed_by.display_name,
+                    "kind": kind_of(release.sealed_by),
                 }
-                for each in releases.order_by("-id")[:RECENT]
+                for release in releases.order_by("-id")[:RECENT]
             ],
             "may_audit": self.permissions.may(Permission.VIEW_AUDIT),
             "may_manage": self.permissions.may(Permission.MANAGE_PROJECT),
@@ -124,10 +132,10 @@ class OverviewPage(ProjectPage):
             "may_register": self.permissions.may(Permission.REGISTER_ARTIFACT),
         }
 
-    def _requests(self, everywhere: Iterable[Environment]) -> list[ChangeRequest]:
-        """Return those that the page shows, with what it knows already; one query."""
+    def _requests(self, all_environments: Iterable[Environment]) -> list[ChangeRequest]:
+        """Load the page's requests in one query, reusing the project and environment objects."""
         requests = _shown_requests(self.project)
-        environments = {each.pk: each for each in everywhere}
+        environments = {environment.pk: environment for environment in all_environments}
         for request in requests:
             request.project = self.project
             request.environment = environments[request.environment_id]
@@ -136,192 +144,209 @@ class OverviewPage(ProjectPage):
     def _card(
         self,
         environment: Environment,
-        standing: Sequence[tuple[Environment, Now]],
-        now: Now,
-        waiting: dict[int, list[dict[str, str]]],
+        states: Sequence[tuple[Environment, Now]],
+        state: Now,
+        in_progress: dict[int, list[dict[str, str]]],
     ) -> Card:
         slug = self.project.slug
-        on_its_way = {"project": slug, "environment": environment.name, "state": "open"}
+        open_filter = {"project": slug, "environment": environment.name, "state": "open"}
         card = Card(
             name=environment.name,
             tier=environment.get_tier_display(),
             url=reverse("deployments:environment", args=[slug, environment.name]),
-            verdict=verdict_of(now),
-            release=now.release,
-            release_url=reverse("releases:release", args=[slug, now.release])
-            if now.release
+            verdict=verdict_of(state),
+            release=state.release,
+            release_url=reverse("releases:release", args=[slug, state.release])
+            if state.release
             else "",
-            since=now.since,
-            runs=runs_of(now),
-            notices=notices_of(environment, now),
-            waiting=waiting[environment.pk][:WAITING_SHOWN],
-            more=max(0, len(waiting[environment.pk]) - WAITING_SHOWN),
-            more_url=f"{reverse('portal:changes')}?{urlencode(on_its_way)}",
+            since=state.since,
+            runs=runs_of(state),
+            notices=notices_of(environment, state),
+            waiting=in_progress[environment.pk][:WAITING_SHOWN],
+            more=max(0, len(in_progress[environment.pk]) - WAITING_SHOWN),
+            more_url=f"{reverse('portal:changes')}?{urlencode(open_filter)}",
         )
-        self._offer(card, environment, standing, now, waiting)
+        self._offer(card, environment, states, state, in_progress)
         return card
 
     def _offer(
         self,
         card: Card,
         environment: Environment,
-        standing: Sequence[tuple[Environment, Now]],
-        now: Now,
-        waiting: dict[int, list[dict[str, str]]],
+        states: Sequence[tuple[Environment, Now]],
+        state: Now,
+        in_progress: dict[int, list[dict[str, str]]],
     ) -> None:
-        """Put the one next step on the card, if there is one for whoever looks.
+        """Add the suggested action to the card, if the user can take it.
 
-        What is in doubt is made certain before anything goes on from there.
+        If the live state is unknown, suggest redeploying instead of promoting.
         """
-        path = [each for each, _ in standing]
-        place = environment if now.doubts else next_environment(path, environment)
-        if place is None or now.release_id is None:
+        path = [candidate for candidate, _ in states]
+        destination = environment if state.doubts else next_environment(path, environment)
+        if destination is None or state.release_id is None:
             return
-        there = next(each.release_id for where, each in standing if where == place)
-        if not now.doubts and not leads_on(now.release_id, there):
+        destination_release_id = next(
+            candidate_state.release_id
+            for candidate, candidate_state in states
+            if candidate == destination
+        )
+        if not state.doubts and not leads_on(state.release_id, destination_release_id):
             return
-        if any(each["release"] == now.release for each in waiting[place.pk]):
-            return  # it has been asked for, and the card over there says so
-        if self.permissions.may(Permission.SUBMIT_CHANGE, place.pk):
-            wish = urlencode({"release": now.release_id, "environment": place.pk})
+        if any(request["release"] == state.release for request in in_progress[destination.pk]):
+            return  # Already requested; the destination's card shows it.
+        if self.permissions.may(Permission.SUBMIT_CHANGE, destination.pk):
+            query = urlencode({"release": state.release_id, "environment": destination.pk})
             page = reverse("releases:new-change-request", args=[self.project.slug])
-            card.action_url = f"{page}?{wish}"
+            card.action_url = f"{page}?{query}"
             card.action_label = (
-                f"Deploy {now.release} again"
-                if now.doubts
-                else f"Promote {now.release} to {place.name}"
+                f"Redeploy {state.release}"
+                if state.doubts
+                else f"Promote {state.release} to {destination.name}"
             )
 
 
 def _emergencies(requests: Sequence[ChangeRequest]) -> list[dict[str, str]]:
-    """Return the emergency changes that go on or were not reviewed yet."""
+    """Return notices for emergency changes that are in progress or awaiting review."""
     return [
         {
-            "title": f"Emergency change on {each.environment.name}",
-            "text": _urgent(each),
-            "url": address_of(each.number),
-            "label": each.label,
+            "title": f"Emergency change in {request.environment.name}",
+            "text": _urgent(request),
+            "url": address_of(request.number),
+            "label": request.label,
         }
-        for each in requests
-        if each.kind == ChangeKind.EMERGENCY and (each.state in UNDER_WAY or _is_owed(each))
+        for request in requests
+        if request.kind == ChangeKind.EMERGENCY
+        and (request.state in UNDER_WAY or _is_owed(request))
     ]
 
 
 def _is_owed(request: ChangeRequest) -> bool:
-    """Return whether somebody has still to review it."""
+    """Return whether the post-incident review is still pending."""
     review = getattr(request, "review", None)
     return review is not None and review.reviewed_at is None
 
 
 def _waiting(requests: Sequence[ChangeRequest]) -> dict[int, list[dict[str, str]]]:
-    """Return what goes on, by environment."""
-    waiting: dict[int, list[dict[str, str]]] = defaultdict(list)
-    for each in requests:
-        if each.state in UNDER_WAY:
-            waiting[each.environment_id].append(
+    """Return the requests in progress, by environment ID."""
+    in_progress: dict[int, list[dict[str, str]]] = defaultdict(list)
+    for request in requests:
+        if request.state in UNDER_WAY:
+            in_progress[request.environment_id].append(
                 {
-                    "label": f"{each.label} to {each.release.version}",
-                    "url": address_of(each.number),
-                    "state": each.state,
-                    "release": each.release.version,
+                    "label": f"{request.label} to {request.release.version}",
+                    "url": address_of(request.number),
+                    "state": request.state,
+                    "release": request.release.version,
                 }
             )
-    return waiting
+    return in_progress
 
 
 def _urgent(request: ChangeRequest) -> str:
-    what = f"{request.release.version}{f' for {request.incident}' if request.incident else ''}"
+    subject = f"{request.release.version}{f' for {request.incident}' if request.incident else ''}"
     review = getattr(request, "review", None)
     if review is None:
-        return f"{what} is {ChangeRequestState(request.state).label.lower()}."
-    who = review.owner.display_name if review.owner else "somebody who had no part in it"
-    late = ", which is over: no normal change begins before" if review.is_overdue else ""
-    return f"{what} is to be reviewed by {who} until {review.due_at:%Y-%m-%d %H:%M} UTC{late}."
+        return f"{subject}: {ChangeRequestState(request.state).label.lower()}."
+    reviewer = review.owner.display_name if review.owner else "an approver who was not involved"
+    overdue_note = (
+        ". The review is overdue, so normal changes are blocked" if review.is_overdue else ""
+    )
+    return f"{subject} must be reviewed by {reviewer} by {review.due_at:%Y-%m-%d %H:%M} UTC{overdue_note}."
 
 
-def verdict_of(now: Now) -> str:
-    """Return what is known of an environment: verified by digest, vouched for, in doubt, or nothing there."""
-    if now.doubts:
+def verdict_of(state: Now) -> str:
+    """Return the environment's status key, based on how well its deployment was verified."""
+    if state.doubts:
         return "in_doubt"
-    if not now.release:
+    if not state.release:
         return "empty"
-    if not now.verified:
+    if not state.verified:
         return "not_seen"
-    is_complete = all(run.verification.is_verified for run in now.runs)
+    is_complete = all(run.verification.is_verified for run in state.runs)
     return "as_approved" if is_complete else "partly_verified"
 
 
-def runs_of(now: Now) -> list[dict[str, Any]]:
-    """Return the artifacts that run, as the environment's card draws them."""
+def runs_of(state: Now) -> list[dict[str, Any]]:
+    """Return the deployed artifacts for the environment card."""
     return [
         {
-            "name": each.artifact,
-            "version": each.version,
-            "digest": each.digest,
-            "is_approved": each.verification.is_verified,
-            "is_unseen": not each.verification.is_verified,
-            "url": reverse("releases:artifact-version", args=[each.version_id]),
+            "name": deployed.artifact,
+            "version": deployed.version,
+            "digest": deployed.digest,
+            "is_approved": deployed.verification.is_verified,
+            "is_unseen": not deployed.verification.is_verified,
+            "url": reverse("releases:artifact-version", args=[deployed.version_id]),
         }
-        for each in now.applied
+        for deployed in state.applied
     ]
 
 
-def seen(card: Card, sight: Sight | None) -> Card:
-    """Let the card say what is seen to run now, where somebody looks: more than what was carried out."""
-    sight = sight or Sight(NOT_WATCHED, ())
-    names = set() if sight.why_not else {each["artifact"] for each in sight.astray}
+def seen(card: Card, observation: Sight | None) -> Card:
+    """Update the card with the observed live state, which overrides the deployment record."""
+    observation = observation or Sight(NOT_WATCHED, ())
+    drifted = set() if observation.why_not else {drift["artifact"] for drift in observation.astray}
     for run in card.runs:
-        run["is_approved"] = run["is_approved"] and not sight.why_not and run["name"] not in names
-        run["is_unseen"] = not run["is_approved"] and run["name"] not in names
+        run["is_approved"] = (
+            run["is_approved"] and not observation.why_not and run["name"] not in drifted
+        )
+        run["is_unseen"] = not run["is_approved"] and run["name"] not in drifted
     if card.verdict not in {"as_approved", "partly_verified"}:
         return card
-    if sight.why_not:
+    if observation.why_not:
         card.verdict = "not_seen"
-        card.notices.append({"tone": "unknown", "text": sight.why_not})
-    elif sight.astray:
+        card.notices.append({"tone": "unknown", "text": observation.why_not})
+    elif observation.astray:
         card.verdict = "astray"
         card.notices += [
             {
                 "tone": "bad",
-                "text": each["sentence"],
-                "url": reverse("deployments:finding", args=[each["pk"]]),
-                "label": "What to do about it",
+                "text": drift["sentence"],
+                "url": reverse("deployments:finding", args=[drift["pk"]]),
+                "label": "View finding",
             }
-            for each in sight.astray
+            for drift in observation.astray
         ]
     return card
 
 
-def with_bars(card: Card, barred: Sequence[BarOn]) -> Card:
-    """Let the card say what runs there and was found to be bad; from there nothing goes on."""
-    if barred:
+def with_bars(card: Card, quarantines: Sequence[BarOn]) -> Card:
+    """Add quarantine warnings to the card and remove its promote action."""
+    if quarantines:
         card.action_url = ""
-        title = "Something barred runs here"
+        title = "Quarantined content is deployed"
         card.notices[:0] = [
-            {"tone": "bad", "title": title, "text": each.sentence} for each in barred
+            {"tone": "bad", "title": title, "text": match.sentence} for match in quarantines
         ]
     return card
 
 
-def with_holds(card: Card, holds: Iterable[StartHold]) -> Card:
-    """Let the card say why no change begins there now."""
-    card.notices += [{"tone": "warn", "icon": "snowflake", "text": hold.sentence} for hold in holds]
+def with_holds(card: Card, restrictions: Iterable[StartHold]) -> Card:
+    """Add the active deployment restrictions to the card."""
+    card.notices += [
+        {"tone": "warn", "icon": "snowflake", "text": restriction.sentence}
+        for restriction in restrictions
+    ]
     return card
 
 
-def notices_of(environment: Environment, now: Now) -> list[dict[str, str]]:
-    """Return what is wrong or unusual about an environment."""
+def notices_of(environment: Environment, state: Now) -> list[dict[str, str]]:
+    """Return the warnings for an environment."""
     target: Target | None = getattr(environment, "target", None)
     if target is None:
-        return [{"tone": "warn", "text": "It has no target yet: nothing can be carried out here."}]
-    if now.doubts:
-        return [{"tone": "bad", "text": doubt.sentence} for doubt in now.doubts]
+        return [
+            {
+                "tone": "warn",
+                "text": "No deployment target is configured, so releases cannot be deployed here.",
+            }
+        ]
+    if state.doubts:
+        return [{"tone": "bad", "text": unknown_state.sentence} for unknown_state in state.doubts]
     executor = executor_of(target)
-    if now.release and not now.verified and not executor.compares_digests:
-        text = f"Carried out {executor.adverb}; nobody compared digests."
+    if state.release and not state.verified and not executor.compares_digests:
+        text = f"Deployed {executor.adverb}. Digests were not verified."
         return [{"tone": "neutral", "text": text}]
     return [
         {"tone": "unknown", "text": f"{run.artifact}: {run.verification.reason}"}
-        for run in now.runs
-        if now.verified and not run.verification.is_verified
+        for run in state.runs
+        if state.verified and not run.verification.is_verified
     ]

@@ -1,4 +1,4 @@
-"""Find a thing by what people quote: a change request's number, a release, an artifact, a digest."""
+"""Search by change request number, release, artifact, project, commit or digest."""
 
 import re
 from typing import Any, Final
@@ -26,53 +26,55 @@ class SearchPage(Page):
 
     @property
     def words(self) -> str:
-        """What was typed, as far as a search may be long; what no text may hold is left out."""
+        """The search term, truncated and without NUL characters."""
         return self.request.GET.get("q", "").replace("\x00", "").strip()[:LONGEST]
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Go straight to a change request whose number was typed with its letters."""
+        """Redirect to the change request if the term is a label such as CR-12."""
         number = _NUMBER.fullmatch(self.words)
         if number and not self.words.isdigit():
-            found = self._requests().filter(number=int(number[1])).first()
-            if found is not None:
-                return redirect("portal:change-request", found.number)
+            change_request = self._requests().filter(number=int(number[1])).first()
+            if change_request is not None:
+                return redirect("portal:change-request", change_request.number)
         return super().get(request, **kwargs)
 
     def context(self) -> dict[str, Any]:
-        """Return what was found, at most twenty of each."""
-        words = self.words
-        if not words:
+        """Return up to 20 results of each type."""
+        term = self.words
+        if not term:
             return {"words": ""}
-        digest = _DIGEST.fullmatch(words)
-        number = _NUMBER.fullmatch(words)
+        digest = _DIGEST.fullmatch(term)
+        number = _NUMBER.fullmatch(term)
         requests = self._requests().filter(number=int(number[1])) if number else None
-        found = {
-            "requests": [row_of(each) for each in requests[:MOST]] if requests is not None else [],
-            "releases": list(self._releases(words, digest)[:MOST]),
-            "versions": list(self._versions(words, digest)[:MOST]),
+        results = {
+            "requests": [row_of(request) for request in requests[:MOST]]
+            if requests is not None
+            else [],
+            "releases": list(self._releases(term, digest)[:MOST]),
+            "versions": list(self._versions(term, digest)[:MOST]),
             "projects": list(
                 Project.objects.visible_to(self.caller).filter(
-                    Q(slug__istartswith=words) | Q(name__istartswith=words)
+                    Q(slug__istartswith=term) | Q(name__istartswith=term)
                 )[:MOST]
             ),
         }
-        data_url = address_of_data(words) if is_digest(words) else ""
-        return {"words": words, "found_any": any(found.values()), "data_url": data_url, **found}
+        data_url = address_of_data(term) if is_digest(term) else ""
+        return {"words": term, "found_any": any(results.values()), "data_url": data_url, **results}
 
     def _requests(self) -> "QuerySet[ChangeRequest]":
         return ChangeRequest.objects.visible_to(self.caller).select_related(*SHOWN_WITH)
 
-    def _releases(self, words: str, digest: re.Match[str] | None) -> "QuerySet[Release]":
-        wanted = Q(version__istartswith=words)
+    def _releases(self, term: str, digest: re.Match[str] | None) -> "QuerySet[Release]":
+        condition = Q(version__istartswith=term)
         if digest:
-            wanted |= Q(content_digest__startswith=f"sha256:{digest[1].lower()}")
+            condition |= Q(content_digest__startswith=f"sha256:{digest[1].lower()}")
         visible = Release.objects.visible_to(self.caller).select_related("project")
-        return visible.filter(wanted).order_by("-id")
+        return visible.filter(condition).order_by("-id")
 
-    def _versions(self, words: str, digest: re.Match[str] | None) -> "QuerySet[ArtifactVersion]":
-        wanted = Q(artifact__name__istartswith=words) | Q(version__istartswith=words)
+    def _versions(self, term: str, digest: re.Match[str] | None) -> "QuerySet[ArtifactVersion]":
+        condition = Q(artifact__name__istartswith=term) | Q(version__istartswith=term)
         if digest:
-            wanted |= Q(digest__startswith=f"sha256:{digest[1].lower()}")
-            wanted |= Q(commit__startswith=digest[1].lower())
+            condition |= Q(digest__startswith=f"sha256:{digest[1].lower()}")
+            condition |= Q(commit__startswith=digest[1].lower())
         visible = ArtifactVersion.objects.visible_to(self.caller)
-        return visible.filter(wanted).select_related("artifact__project").order_by("-id")
+        return visible.filter(condition).select_related("artifact__project").order_by("-id")

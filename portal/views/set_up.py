@@ -1,4 +1,4 @@
-"""The set-up of a project, from nothing to a release that runs."""
+"""Views for the project setup wizard."""
 
 from http import HTTPStatus
 from typing import Any
@@ -23,44 +23,46 @@ class SetUpPage(ProjectPage):
     template_name = "portal/set_up.html"
 
     def situation(self) -> Situation:
-        """Return what is there now."""
+        """Return the project's current configuration."""
         return Situation(self.project, self.caller, self.permissions)
 
     def may(self, step: Step) -> bool:
-        """Return whether whoever looks may do it at least somewhere; the actions ask for each place."""
+        """Return whether the user has the step's permission in at least one environment.
+
+        The actions check each environment.
+        """
         return self.permissions.may(step.needs) or self.permissions.anywhere(step.needs)
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Answer 204 to an open page in which nothing changed."""
+        """Return 204 to a polling request if nothing changed."""
         context = self.context()
         if request.GET.get("version") == context["version"]:
             return HttpResponse(status=HTTPStatus.NO_CONTENT)
         return render(request, self.template_name, context)
 
     def context(self) -> dict[str, Any]:
-        """Show every step; the first that is not done is the next one."""
-        here = self.situation()
-        standings = [(step, step.standing(here)) for step in known_steps()]
-        following = next((step for step, standing in standings if not standing.is_done), None)
+        """Show all steps and highlight the first incomplete one."""
+        state = self.situation()
+        statuses = [(step, step.standing(state)) for step in known_steps()]
+        current_step = next((step for step, progress in statuses if not progress.is_done), None)
         return {
             **super().context(),
             "steps": [
                 {
                     "step": step,
-                    "standing": standing,
-                    "is_next": step is following,
+                    "standing": progress,
+                    "is_next": step is current_step,
                     "may": self.may(step) and not self.project.archived_at,
-                    "form": step.form(here),
+                    "form": step.form(state),
                 }
-                for step, standing in standings
+                for step, progress in statuses
             ],
-            "is_done": following is None,
-            "waits": any(standing.waits for _, standing in standings),
-            "version": f"{crc32(repr([standing for _, standing in standings]).encode()):08x}",
+            "is_done": current_step is None,
+            "waits": any(progress.waits for _, progress in statuses),
+            "version": f"{crc32(repr([progress for _, progress in statuses]).encode()):08x}",
         }
 
     def back(self) -> str:
-        """Return the address of the steps."""
         return reverse("portal:set-up", args=[self.project.slug])
 
 
@@ -69,33 +71,36 @@ class DoStep(PageAction, SetUpPage):
 
     @cached_property
     def step(self) -> Step:
-        """The step that the address names."""
-        found = next((each for each in known_steps() if each.name == self.kwargs["step"]), None)
-        if found is None:
-            raise Http404("There is no such step.")
-        return found
+        """The step in the URL."""
+        match = next(
+            (candidate for candidate in known_steps() if candidate.name == self.kwargs["step"]),
+            None,
+        )
+        if match is None:
+            raise Http404("Setup step not found.")
+        return match
 
     def form(self, data: Any = None) -> forms.Form | None:
-        """Return the step's form with what was typed."""
         if not self.may(self.step):
             self.require(self.step.needs)
         return self.step.form(self.situation(), data)
 
     def act(self, fields: dict[str, Any]) -> str | HttpResponse:
-        """Do it."""
-        done = self.step.act(self.situation(), fields)
-        if not isinstance(done, Shown):
-            return done
-        response = self.show(HTTPStatus.CREATED, **done.context)
+        result = self.step.act(self.situation(), fields)
+        if not isinstance(result, Shown):
+            return result
+        response = self.show(HTTPStatus.CREATED, **result.context)
         response["Cache-Control"] = "no-store"
         return response
 
-    def show(self, status: int = HTTPStatus.OK, **instead: Any) -> HttpResponse:
-        """Put a form that was refused where its step is."""
-        refused = instead.pop("form", None)
-        if refused is not None:
-            instead["steps"] = [
-                each | {"form": refused, "is_next": True} if each["step"] is self.step else each
-                for each in self.context()["steps"]
+    def show(self, status: int = HTTPStatus.OK, **overrides: Any) -> HttpResponse:
+        """Render an invalid form inside its own step."""
+        invalid_form = overrides.pop("form", None)
+        if invalid_form is not None:
+            overrides["steps"] = [
+                item | {"form": invalid_form, "is_next": True}
+                if item["step"] is self.step
+                else item
+                for item in self.context()["steps"]
             ]
-        return super().show(status, **instead)
+        return super().show(status, **overrides)

@@ -1,4 +1,4 @@
-"""How the portal itself is: for those who look after it."""
+"""The system status page and the Prometheus metrics endpoint."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -25,7 +25,7 @@ _TROUBLE: Final = {How.GOOD: 0, How.NOTICE: 0, How.UNKNOWN: 1, How.BAD: 2}
 
 @dataclass(frozen=True)
 class Seen:
-    """A group with its parts, those in trouble first."""
+    """A group with its checked components, unhealthy ones first."""
 
     group: Group
     parts: list[Part]
@@ -37,50 +37,57 @@ class SystemPage(Page):
     template_name = "portal/system.html"
 
     def context(self) -> dict[str, Any]:
-        """Look at every part; what needs a look comes first."""
+        """Check all components, and list groups with problems first."""
         if not administers(self.caller):
             raise Http404
-        seen = [_look_at(group) for group in known_groups()]
-        seen.sort(key=lambda each: not any(_TROUBLE[part.how] for part in each.parts))
-        troubles = sum(_TROUBLE[part.how] > 0 for each in seen for part in each.parts)
-        return {"seen": seen, "troubles": troubles}
+        results = [_look_at(group) for group in known_groups()]
+        results.sort(
+            key=lambda result: not any(_TROUBLE[component.how] for component in result.parts)
+        )
+        problem_count = sum(
+            _TROUBLE[component.how] > 0 for result in results for component in result.parts
+        )
+        return {"seen": results, "troubles": problem_count}
 
 
 @require_safe
 @never_cache
 def metrics(request: HttpRequest) -> HttpResponse:
-    """``/metrics``: for a caller with METRICS_TOKEN, or on the same machine. Others find nothing here."""
+    """``/metrics``: requires METRICS_TOKEN or a client on the same host. Others get 404."""
     if not may_read(request):
         raise Http404
     try:
         return HttpResponse(exposition(_samples()), content_type=CONTENT_TYPE)
     except DatabaseError:
         return HttpResponse(
-            "# The database does not answer.\n",
+            "# The database is not responding.\n",
             status=HTTPStatus.SERVICE_UNAVAILABLE,
             content_type=CONTENT_TYPE,
         )
 
 
 def _samples() -> Iterator[Sample]:
-    """Yield what the page shows. Parts of one name are one series, as bad as the worst."""
+    """Yield a sample per component. Components with the same name report the worst status."""
     for group in known_groups():
         values: dict[str, int] = {}
-        for part in _look_at(group).parts:
-            values[part.name] = max(values.get(part.name, 0), _TROUBLE[part.how])
+        for component in _look_at(group).parts:
+            values[component.name] = max(values.get(component.name, 0), _TROUBLE[component.how])
         for name, value in values.items():
             labels = {"group": group.title, "part": name}
             yield Sample(
-                "gatehouse_part_trouble", "0 works, 1 not known, 2 in trouble.", value, labels
+                "gatehouse_part_trouble",
+                "Component status: 0 healthy, 1 unknown, 2 failing.",
+                value,
+                labels,
             )
 
 
 def _look_at(group: Group) -> Seen:
-    """Look at a group; one that cannot be looked at hides none of the others."""
+    """Run a group's checks. An exception marks it as unknown without affecting other groups."""
     try:
-        parts = list(group.parts())
+        components = list(group.parts())
     except Exception as error:
         log.exception("part_not_seen", group=group.title)
-        sentence = f"Gatehouse stumbled over a {type(error).__name__}."
-        parts = [Part(name=group.title, how=How.UNKNOWN, sentence=sentence)]
-    return Seen(group, sorted(parts, key=lambda part: part.how == How.GOOD))
+        message = f"The status check failed with {type(error).__name__}. See the server log."
+        components = [Part(name=group.title, how=How.UNKNOWN, sentence=message)]
+    return Seen(group, sorted(components, key=lambda component: component.how == How.GOOD))

@@ -1,1 +1,1 @@
-"""Each file has a ``SECTION``, which says everything about itself; see ``portal.inbox.section``."""
+"""Inbox sections. Each module defines a ``SECTION``; see ``portal.inbox.section``."""

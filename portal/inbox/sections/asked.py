@@ -1,4 +1,4 @@
-"""Questions to the reader, and changes that somebody wants before they sign the reader's request."""
+"""Inbox section: questions for the user, and changes requested on the user's requests."""
 
 from typing import Final
 
@@ -9,10 +9,10 @@ from releases.states import OPEN
 
 
 class Asked(Section):
-    """Whoever answers, or whoever asked, settles it."""
+    """Open comments. A reply from the recipient or the author resolves them."""
 
     name = "asked"
-    title = "Asked of you"
+    title = "Questions and requested changes"
     position = 18
     source = """(
         SELECT change_request_id AS number, min(id) AS id FROM releases_comment c
@@ -37,15 +37,13 @@ class Asked(Section):
         WHERE cr.state = ANY(%(asked_while)s)"""
     about = "said.text"
     waits = True
-    action_label = "Answer"
+    action_label = "Reply"
 
     def parameters(self) -> dict[str, list[str]]:
-        """Name the states in which an answer still matters."""
         return {"asked_while": [str(state) for state in sorted(OPEN)]}
 
-    def sentence(self, row: Listed, about: str, reader: User) -> str:
-        """Say what was asked."""
-        return about
+    def sentence(self, row: Listed, note: str, user: User) -> str:
+        return note
 
 
 SECTION: Final = Asked()

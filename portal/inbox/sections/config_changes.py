@@ -1,4 +1,4 @@
-"""Configuration changes for which the user can be the second person."""
+"""Inbox section: configuration changes that the user can approve."""
 
 from collections.abc import Sequence
 from typing import Any, Final
@@ -28,14 +28,13 @@ class ConfigChanges(Section):
         """Include organization-wide changes, which have no project."""
         return f"FROM {self.source} WHERE cr.project_id IS NULL OR {project_is_visible_sql('cr.project_id')}"
 
-    def rows(self, chosen: Sequence[int]) -> list[Any]:
-        """Load the changes."""
-        changes = ConfigChange.objects.filter(pk__in=chosen).defer("diff", "arguments")
+    def rows(self, ids: Sequence[int]) -> list[Any]:
+        changes = ConfigChange.objects.filter(pk__in=ids).defer("diff", "arguments")
         return list(changes.select_related("project", "proposed_by").order_by("pk"))
 
-    def sentence(self, row: Listed, about: str, reader: User) -> str:
+    def sentence(self, row: Listed, note: str, user: User) -> str:
         """Unused: the row template shows the summary."""
-        return about
+        return note
 
 
 SECTION: Final = ConfigChanges()

@@ -1,4 +1,4 @@
-"""What came of what the reader signed or contributed to."""
+"""Inbox section: closed requests that the user reviewed or contributed to."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -10,10 +10,8 @@ from releases.states import FINAL
 
 
 class Decided(Section):
-    """The last that came to an end."""
-
     name = "decided"
-    title = "Decided lately"
+    title = "Recently closed"
     position = 90
     source = """mine JOIN releases_changerequest cr USING (number)
         WHERE cr.state = ANY(%(final)s)"""
@@ -22,11 +20,10 @@ class Decided(Section):
     has_pages = False
 
     def parameters(self) -> Mapping[str, Any]:
-        """Name the ends."""
         return {"final": [str(state) for state in FINAL]}
 
-    def sentence(self, row: Listed, about: str, reader: User) -> str:
-        """Leave it to the badge."""
+    def sentence(self, row: Listed, note: str, user: User) -> str:
+        """Return no message; the state badge is enough."""
         return ""
 
 

@@ -1,4 +1,4 @@
-"""What is wrong about what runs, for those who may deploy there."""
+"""Inbox section: open findings in environments that the user can deploy to."""
 
 from collections.abc import Sequence
 from typing import Any, Final
@@ -11,10 +11,10 @@ from releases.rows import Listed
 
 
 class FoundWrong(Section):
-    """Open findings about environments, the gravest first."""
+    """Open findings, most severe first."""
 
     name = "found"
-    title = "Found to be wrong"
+    title = "Open findings"
     position = 5
     source = f"""(
             SELECT f.id AS number, f.project_id, f.severity FROM models_registry_finding f
@@ -25,15 +25,14 @@ class FoundWrong(Section):
     waits = True
     row_template = "deployments/finding_row.html"
 
-    def rows(self, chosen: Sequence[int]) -> list[Any]:
-        """Return the findings as rows."""
-        along = ("project", "environment", "model", "owner")
-        found = Finding.objects.filter(pk__in=chosen).select_related(*along).in_bulk()
-        return [FindingRow(found[pk]) for pk in chosen if pk in found]
+    def rows(self, ids: Sequence[int]) -> list[Any]:
+        related = ("project", "environment", "model", "owner")
+        findings = Finding.objects.filter(pk__in=ids).select_related(*related).in_bulk()
+        return [FindingRow(findings[pk]) for pk in ids if pk in findings]
 
-    def sentence(self, row: Listed, about: str, reader: User) -> str:
-        """Leave it to the row."""
-        return about
+    def sentence(self, row: Listed, note: str, user: User) -> str:
+        """Unused: the row template shows the finding."""
+        return note
 
 
 SECTION: Final = FoundWrong()

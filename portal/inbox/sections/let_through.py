@@ -1,4 +1,4 @@
-"""What the reader signed, and somebody let through a freeze since: they hear of it without looking for it."""
+"""Inbox section: notifies approvers of freeze overrides on requests that they approved."""
 
 from typing import Final
 
@@ -8,10 +8,10 @@ from releases.rows import Listed
 
 
 class LetThrough(Section):
-    """Of the last week."""
+    """Overrides from the last seven days."""
 
     name = "let_through"
-    title = "Let through what held it"
+    title = "Freeze overrides"
     position = 35
     source = """mine JOIN releases_changerequest cr USING (number)
         WHERE mine.signed AND EXISTS (SELECT FROM releases_override o
@@ -21,9 +21,8 @@ class LetThrough(Section):
         WHERE o.change_request_id = cr.number ORDER BY o.id DESC LIMIT 1)"""
     has_pages = False
 
-    def sentence(self, row: Listed, about: str, reader: User) -> str:
-        """Say by whom, and why."""
-        return f"You signed it. It does not wait for the calendar. {about}"
+    def sentence(self, row: Listed, note: str, user: User) -> str:
+        return f"A deployment restriction was overridden on a request that you approved. {note}"
 
 
 SECTION: Final = LetThrough()

@@ -1,4 +1,4 @@
-"""What the reader signed or contributed to, and what others or the machines have to do now."""
+"""Inbox section: open requests that the user reviewed or contributed to."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -8,14 +8,14 @@ from portal.inbox.section import Section
 from releases.rows import Listed, held_up_by
 from releases.states import OPEN, ChangeRequestState
 
-_SIGNED: Final = "You have signed."
+_SIGNED: Final = "You approved this request."
 
 
 class OnItsWay(Section):
-    """Whatever of it has not come to an end."""
+    """Requests that are waiting for other users or for deployment."""
 
     name = "on_its_way"
-    title = "On its way"
+    title = "In progress"
     position = 40
     source = """mine JOIN releases_changerequest cr USING (number)
         WHERE cr.state = ANY(%(on_its_way)s)
@@ -25,14 +25,13 @@ class OnItsWay(Section):
         CASE WHEN cr.state = 'scheduled' THEN cr.held_by ->> 0 END)"""
 
     def parameters(self) -> Mapping[str, Any]:
-        """Name the states in which something still comes."""
-        acting = {ChangeRequestState.DEPLOYING, ChangeRequestState.VERIFYING}
-        return {"on_its_way": [str(state) for state in sorted(OPEN | acting)]}
+        deploying_states = {ChangeRequestState.DEPLOYING, ChangeRequestState.VERIFYING}
+        return {"on_its_way": [str(state) for state in sorted(OPEN | deploying_states)]}
 
-    def sentence(self, row: Listed, about: str, reader: User) -> str:
-        """Say for whom it waits, or until when and why."""
-        says_why = row.state == ChangeRequestState.SCHEDULED and about not in {"", _SIGNED}
-        return about if says_why else " ".join(filter(None, (about, held_up_by(row))))
+    def sentence(self, row: Listed, note: str, user: User) -> str:
+        """Describe the pending approvers or the scheduled start."""
+        has_restriction = row.state == ChangeRequestState.SCHEDULED and note not in {"", _SIGNED}
+        return note if has_restriction else " ".join(filter(None, (note, held_up_by(row))))
 
 
 SECTION: Final = OnItsWay()

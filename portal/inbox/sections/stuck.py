@@ -1,4 +1,4 @@
-"""The reader's own changes that will not go on by themselves."""
+"""Inbox section: the user's own requests that cannot proceed without action."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -10,10 +10,10 @@ from releases.states import STUCK, ChangeRequestState
 
 
 class Stuck(Section):
-    """Blocked, or ended lately otherwise than wished, whoever asked for it: a person or their pipeline."""
+    """Blocked or recently unsuccessful requests, including those submitted by a pipeline."""
 
     name = "stuck"
-    title = "Yours, and stuck"
+    title = "Blocked requests"
     position = 30
     source = """mine JOIN releases_changerequest cr USING (number)
         WHERE (cr.state = 'blocked'
@@ -30,14 +30,12 @@ class Stuck(Section):
         END"""
 
     def parameters(self) -> Mapping[str, Any]:
-        """Name the ends that nobody wished for."""
         return {"stuck": [str(state) for state in STUCK]}
 
-    def sentence(self, row: Listed, about: str, reader: User) -> str:
-        """Say why."""
+    def sentence(self, row: Listed, note: str, user: User) -> str:
         if row.state == ChangeRequestState.EXPIRED:
-            return "Its time was over before everybody had signed."
-        return about or held_up_by(row)
+            return "The request expired before it received all required approvals."
+        return note or held_up_by(row)
 
 
 SECTION: Final = Stuck()

@@ -1,4 +1,4 @@
-"""What somebody has to do by hand, for those who may."""
+"""Inbox section: manual deployments that the user can perform."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -10,10 +10,10 @@ from releases.rows import Listed
 
 
 class ToCarryOut(Section):
-    """Deployments that wait for a person's word."""
+    """Deployments that are waiting for a user to report the result."""
 
     name = "to_carry_out"
-    title = "To carry out by hand"
+    title = "Manual deployments"
     position = 10
     source = f"""deployments_deployment d
         JOIN releases_changerequest cr ON cr.number = d.change_request_id
@@ -23,21 +23,24 @@ class ToCarryOut(Section):
     order = "d.give_up_at"
     about = """CASE
         WHEN cr.held_by ->> 0 IS NOT NULL THEN 'Do not deploy now. ' || (cr.held_by ->> 0)
-        WHEN cr.run_cleared_at IS NOT NULL THEN 'A pipeline run is deploying it.'
-        ELSE 'Everybody has signed. Do it, and say how it went until '
+        WHEN cr.run_cleared_at IS NOT NULL THEN 'A pipeline run is deploying this release.'
+        ELSE 'Approved. Deploy the release and report the result by '
             || to_char(d.give_up_at AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI') || ' UTC.'
     END"""
     most = 20
     waits = True
-    action_label = "Carry out"
+    action_label = "Deploy"
 
     def parameters(self) -> Mapping[str, Any]:
-        """Name the executors that wait for a person."""
-        return {"by_hand": [each.kind for each in known_executors().values() if each.is_attested]}
+        return {
+            "by_hand": [
+                executor.kind for executor in known_executors().values() if executor.is_attested
+            ]
+        }
 
-    def sentence(self, row: Listed, about: str, reader: User) -> str:
+    def sentence(self, row: Listed, note: str, user: User) -> str:
         """Return the deadline, or why the user must not deploy."""
-        return about
+        return note
 
 
 SECTION: Final = ToCarryOut()

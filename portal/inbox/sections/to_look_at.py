@@ -1,4 +1,4 @@
-"""What has arrived, and waits for a person to say that it is good."""
+"""Inbox section: deployments that are waiting for manual verification."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -10,10 +10,10 @@ from releases.rows import Listed
 
 
 class ToLookAt(Section):
-    """For those who may deploy there. Without their yes what ran before is put back."""
+    """Shown to users who can deploy to the environment. Unverified releases are rolled back."""
 
     name = "to_look_at"
-    title = "To look at"
+    title = "Needs your verification"
     position = 8
     source = f"""deployments_deploymentstep s
         JOIN deployments_deployment d ON d.id = s.deployment_id AND d.state = 'running' AND d.reason = ''
@@ -24,15 +24,13 @@ class ToLookAt(Section):
     order = "s.started_at"
     about = "s.title || '. ' || s.sentence"
     waits = True
-    action_label = "Look"
+    action_label = "Verify"
 
     def parameters(self) -> Mapping[str, Any]:
-        """Name the checks that people answer."""
         return {"said": [name for name, kind in known_checks().items() if kind.is_said]}
 
-    def sentence(self, row: Listed, about: str, reader: User) -> str:
-        """Say what, and until when."""
-        return about
+    def sentence(self, row: Listed, note: str, user: User) -> str:
+        return note
 
 
 SECTION: Final = ToLookAt()

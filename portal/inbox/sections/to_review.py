@@ -1,4 +1,4 @@
-"""Emergency changes that the reader has to look at afterwards."""
+"""Inbox section: emergency changes that the user must review."""
 
 from typing import Final
 
@@ -8,10 +8,10 @@ from releases.rows import Listed
 
 
 class ToReview(Section):
-    """Post-implementation reviews that are asked of the reader."""
+    """Post-incident reviews assigned to the user."""
 
     name = "to_review"
-    title = "To review after an emergency"
+    title = "Emergency changes to review"
     position = 15
     source = """releases_review rv JOIN releases_changerequest cr ON cr.number = rv.change_request_id
         WHERE rv.reviewed_at IS NULL AND rv.owner_id = %(caller)s"""
@@ -20,11 +20,10 @@ class ToReview(Section):
     waits = True
     action_label = "Review"
 
-    def sentence(self, row: Listed, about: str, reader: User) -> str:
-        """Say until when."""
+    def sentence(self, row: Listed, note: str, user: User) -> str:
         return (
-            f"You had no part in this emergency change. Look at what was done, by {about}: after that no "
-            "normal change of the project begins."
+            f"Review this emergency change by {note}. After that, normal changes in the project "
+            "are blocked until it is reviewed."
         )
 
 

@@ -1,4 +1,4 @@
-"""What waits for the reader's signature, the riskiest first."""
+"""Inbox section: requests that need the user's approval, highest risk first."""
 
 from typing import Final
 
@@ -8,10 +8,10 @@ from releases.rows import Listed, waits_for
 
 
 class ToSign(Section):
-    """Change requests whose quorum the reader's signature would bring nearer."""
+    """Change requests for which the user's approval would count toward a quorum."""
 
     name = "to_sign"
-    title = "To sign"
+    title = "Needs your approval"
     position = 20
     source = """releases_changerequest cr
         WHERE cr.state = 'awaiting_approval' AND cr.waiting_for @> ARRAY[%(caller)s]::bigint[]"""
@@ -25,9 +25,8 @@ class ToSign(Section):
     waits = True
     action_label = "Review"
 
-    def sentence(self, row: Listed, about: str, reader: User) -> str:
-        """Say for which rules."""
-        return waits_for(row, reader)
+    def sentence(self, row: Listed, note: str, user: User) -> str:
+        return waits_for(row, user)
 
 
 SECTION: Final = ToSign()

@@ -1,4 +1,4 @@
-"""Waivers of the reader that end soon: the gate closes again then."""
+"""Inbox section: the user's waivers that expire soon."""
 
 from typing import Final
 
@@ -8,10 +8,10 @@ from releases.rows import Listed
 
 
 class WaiversEnding(Section):
-    """Those of the next week."""
+    """Waivers that expire within seven days."""
 
     name = "waivers_ending"
-    title = "Your waivers that end soon"
+    title = "Your expiring waivers"
     position = 36
     source = """releases_waiver w JOIN releases_changerequest cr ON cr.number = w.change_request_id
         WHERE w.waived_by_id = %(caller)s AND w.ended_at IS NULL AND w.expires_at > now()
@@ -22,10 +22,12 @@ class WaiversEnding(Section):
     )
     has_pages = False
 
-    def sentence(self, row: Listed, about: str, reader: User) -> str:
-        """Say which gate, and when."""
-        gate, _, until = about.rpartition(", ")
-        return f"The gate {gate} closes again on {until}. Until then it is to be mended, or waived anew."
+    def sentence(self, row: Listed, note: str, user: User) -> str:
+        gate, _, until = note.rpartition(", ")
+        return (
+            f"The waiver of the gate {gate} expires on {until}. Fix the cause or renew the waiver "
+            "before then."
+        )
 
 
 SECTION: Final = WaiversEnding()

@@ -1,4 +1,4 @@
-"""``manage.py note_backup``: the last line of the operator's backup job."""
+"""``manage.py note_backup``: run at the end of a backup job to report its result."""
 
 from argparse import ArgumentParser
 from typing import Any
@@ -13,17 +13,20 @@ from portal.audit_events import PortalEvent
 
 
 class Command(BaseCommand):
-    """The portal makes no backups; it says when nobody else does."""
+    """Record a backup's result. Gatehouse monitors backups but does not create them."""
 
-    help = "Record that a backup was made, so that /system/ and /metrics say when one is overdue."
+    help = "Record a completed backup, so that /system/ and /metrics can report overdue backups."
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        """Say what may be asked for."""
-        parser.add_argument("--failed", action="store_true", help="record that it failed")
+        parser.add_argument("--failed", action="store_true", help="record the backup as failed")
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Record it."""
-        portal, failed = the_portal(), options["failed"]
+        system_account, failed = the_portal(), options["failed"]
         event = PortalEvent.BACKUP_FAILED if failed else PortalEvent.BACKED_UP
         with coming_from(Origin("command")), transaction.atomic(durable=True):
-            record(event, subject=portal, by=portal, outcome="failure" if failed else "success")
+            record(
+                event,
+                subject=system_account,
+                by=system_account,
+                outcome="failure" if failed else "success",
+            )

@@ -1,1 +1,1 @@
-"""Every module here is one step of the set-up."""
+"""Setup wizard steps. Each module defines a ``STEP``."""

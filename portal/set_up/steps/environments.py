@@ -1,4 +1,4 @@
-"""Where releases go, and how the portal reaches it."""
+"""Setup step: create environments and their deployment targets."""
 
 import re
 from typing import Any, Final
@@ -25,46 +25,55 @@ _TIERS: Final = {
     r"\bdev": Tier.DEVELOPMENT,
     r"\b(stag|uat)": Tier.STAGING,
 }
-"""The tier that a word in a name suggests; the first match wins."""
+"""Name patterns and the tier that each suggests. The first match wins."""
 
 
 class EnvironmentsForm(forms.Form):
-    """All environments at once."""
+    """Create several environments at once."""
 
     names = forms.CharField(
         label="Environments",
         initial="staging, production",
-        help_text="In promotion order: a release must be deployed to each before the next.",
+        help_text=(
+            "Comma-separated, in promotion order. A release must be deployed to each environment "
+            "before the next."
+        ),
         widget=forms.TextInput(attrs=PLAIN_TEXT),
     )
-    reached = forms.ChoiceField(label="Who puts a release there")
+    reached = forms.ChoiceField(label="Deployment target")
     namespace = forms.CharField(
         label="Namespaces",
         required=False,
         max_length=63,
-        help_text="* is the environment's name. A missing one is created if the cluster lets the portal.",
+        help_text=(
+            "* is replaced with the environment name. Missing namespaces are created if "
+            "Gatehouse has permission."
+        ),
         widget=forms.TextInput(attrs=PLAIN_TEXT),
     )
 
-    def __init__(self, here: Situation, data: Any = None) -> None:
-        initial = {"namespace": f"{here.project.slug}-*"}
-        if here.environments:
-            initial["names"] = ", ".join(each.name for each in here.environments)
+    def __init__(self, state: Situation, data: Any = None) -> None:
+        initial = {"namespace": f"{state.project.slug}-*"}
+        if state.environments:
+            initial["names"] = ", ".join(environment.name for environment in state.environments)
         super().__init__(data, initial=initial)
-        clusters = {str(each.pk): f"The cluster {each.name}" for each in Cluster.objects.all()}
-        by_hand = (BY_HAND, "People, by hand: they say how it went")
-        reached = self.fields["reached"]
-        if isinstance(reached, forms.ChoiceField):
-            reached.choices = [*clusters.items(), by_hand]
+        clusters = {
+            str(cluster.pk): f"Kubernetes cluster {cluster.name}"
+            for cluster in Cluster.objects.all()
+        }
+        manual_choice = (BY_HAND, "Manual deployment")
+        target_field = self.fields["reached"]
+        if isinstance(target_field, forms.ChoiceField):
+            target_field.choices = [*clusters.items(), manual_choice]
         belongs_to(self.fields["namespace"], "reached", clusters, is_needed=True)
-        self.existing = [environment.name for environment in here.environments]
+        self.existing = [environment.name for environment in state.environments]
         new = [name for name in _split(self["names"].value() or "") if name not in self.existing]
         for name in new[:MAX_ENVIRONMENTS]:
             self._add_tier_field(name)
         self.order_fields(["names", *(f"tier_{name}" for name in new)])
 
     def _add_tier_field(self, name: str) -> None:
-        """Ask for the tier. Only an unambiguous name is enough on its own: a wrong tier escapes rules."""
+        """Add a tier field. Only unambiguous names get a default, as a wrong tier bypasses rules."""
         key, suggested = f"tier_{name}", tier_of(name)
         is_certain = suggested in (Tier.PRODUCTION, name)
         self.fields[key] = forms.ChoiceField(
@@ -83,9 +92,9 @@ class EnvironmentsForm(forms.Form):
         """Return the names, which must continue the existing promotion order."""
         names = _split(self.cleaned_data["names"])
         if not names:
-            raise forms.ValidationError("Name at least one environment.")
+            raise forms.ValidationError("Enter at least one environment.")
         if len(names) > MAX_ENVIRONMENTS:
-            raise forms.ValidationError(f"Name at most {MAX_ENVIRONMENTS} environments at a time.")
+            raise forms.ValidationError(f"Enter at most {MAX_ENVIRONMENTS} environments at a time.")
         resulting = list(dict.fromkeys([*self.existing, *names]))
         if names != [name for name in resulting if name in names]:
             raise forms.ValidationError(
@@ -96,58 +105,55 @@ class EnvironmentsForm(forms.Form):
 
 
 class Environments(Step):
-    """Environments with their targets, tested."""
-
     name = "environments"
     position = 10
     title = "Environments"
-    lead = "The places a release is put, one after the other."
-    submit_label = "Set them up"
+    lead = "Add the environments that releases are promoted through."
+    submit_label = "Save environments"
 
-    def standing(self, here: Situation) -> Progress:
-        """Done when the portal can work in each."""
-        if not here.environments:
+    def standing(self, state: Situation) -> Progress:
+        """Complete when every environment has a working deployment target."""
+        if not state.environments:
             return Progress()
-        says, is_ready, waits = [], True, False
-        for each in here.environments:
-            target = getattr(each, "target", None)
+        messages, is_ready, is_pending = [], True, False
+        for environment in state.environments:
+            target = getattr(environment, "target", None)
             test = getattr(target, "last_test", None)
-            name = f"{each.name} (tier {each.tier})"
+            name = f"{environment.name} (tier {environment.tier})"
             if target is None:
                 is_ready = False
-                says.append(f"{name}: nobody has said how it is reached.")
+                messages.append(f"{name}: no deployment target is configured.")
             elif test is not None and test.result != TargetAnswer.READY:
                 is_ready = False
-                waits = waits or test.result == TargetAnswer.WAITING
-                says.append(f"{name}: {test.sentence or 'is being tested …'}")
+                is_pending = is_pending or test.result == TargetAnswer.WAITING
+                messages.append(f"{name}: {test.sentence or 'testing the connection…'}")
             else:
-                served = f"is served {executor_of(target).adverb}."
-                says.append(f"{name}: {test.sentence if test else served}")
-        return Progress(is_ready, says, waits=waits)
+                description = f"deployed {executor_of(target).adverb}."
+                messages.append(f"{name}: {test.sentence if test else description}")
+        return Progress(is_ready, messages, waits=is_pending)
 
-    def form(self, here: Situation, data: Any = None) -> forms.Form:
-        """All of it has a usual value."""
-        return EnvironmentsForm(here, data)
+    def form(self, state: Situation, data: Any = None) -> forms.Form:
+        return EnvironmentsForm(state, data)
 
-    def act(self, here: Situation, fields: dict[str, Any]) -> str:
-        """Create what is missing; what is reached already stays as it is."""
-        there = {each.name: each for each in here.environments}
+    def act(self, state: Situation, fields: dict[str, Any]) -> str:
+        """Create missing environments and targets. Working targets are left unchanged."""
+        existing = {environment.name: environment for environment in state.environments}
         for name in fields["names"]:
-            environment = there.get(name) or create_environment(
-                here.project,
+            environment = existing.get(name) or create_environment(
+                state.project,
                 name=name,
                 tier=fields[f"tier_{name}"],
                 protect_after_setup=True,
-                by=here.caller,
+                by=state.caller,
             )
             if not _is_reached(environment):
-                _reach(environment, fields, here)
-        return "The environments are there, and how they are reached is being tested."
+                _reach(environment, fields, state)
+        return "Environments saved. Connection tests are running."
 
 
 def tier_of(name: str) -> Tier | None:
     """Return the tier that a name suggests, if any."""
-    return next((tier for word, tier in _TIERS.items() if re.search(word, name)), None)
+    return next((tier for pattern, tier in _TIERS.items() if re.search(pattern, name)), None)
 
 
 def _split(names: str) -> list[str]:
@@ -160,15 +166,15 @@ def _is_reached(environment: Environment) -> bool:
     return target is not None and (test is None or test.result == TargetAnswer.READY)
 
 
-def _reach(environment: Environment, fields: dict[str, Any], here: Situation) -> None:
+def _reach(environment: Environment, fields: dict[str, Any], state: Situation) -> None:
     if fields["reached"] == BY_HAND:
-        set_target(environment, TargetSpec(executor=BY_HAND), by=here.caller)
+        set_target(environment, TargetSpec(executor=BY_HAND), by=state.caller)
         return
     namespace = fields["namespace"].replace("*", environment.name)
     cluster = Cluster.objects.get(pk=fields["reached"])
     spec = TargetSpec(executor="kubernetes", cluster=cluster, namespace=namespace)
-    set_target(environment, spec, by=here.caller)
-    ask_target(environment, prepare=True, by=here.caller)
+    set_target(environment, spec, by=state.caller)
+    ask_target(environment, prepare=True, by=state.caller)
 
 
 STEP: Final = Environments()

@@ -1,4 +1,4 @@
-"""Who signs: for each function that the policies name, somebody who holds it here."""
+"""Setup step: assign a user to each approver group that the policies require."""
 
 from collections import Counter
 from typing import Any, Final
@@ -19,101 +19,101 @@ from releases.quorum import Rule, could_ever_be_met
 
 
 class PeopleForm(forms.Form):
-    """One person for each function that is missing."""
+    """Choose one user for each approver group that lacks members."""
 
-    def __init__(self, here: Situation, data: Any = None) -> None:
+    def __init__(self, state: Situation, data: Any = None) -> None:
         super().__init__(data)
-        people = User.objects.filter(kind=UserKind.PERSON)
-        taken: set[str] = set()
-        for rule in missing(here):
-            usual = _usual(rule, here, taken)
-            taken.add(usual)
+        users = User.objects.filter(kind=UserKind.PERSON)
+        suggested: set[str] = set()
+        for rule in missing(state):
+            suggestion = _usual(rule, state, suggested)
+            suggested.add(suggestion)
             field = PersonChoice(
-                label=rule.title or rule.name, initial=usual, help_text=f"Needed: {who_signs(rule)}"
+                label=rule.title or rule.name,
+                initial=suggestion,
+                help_text=f"Required: {who_signs(rule)}",
             )
-            field.suggest(people)
+            field.suggest(users)
             self.fields[_field_of(rule)] = field
 
 
 class People(Step):
-    """Everybody whom a policy asks."""
-
     name = "people"
     position = 30
-    title = "People"
-    lead = "Nobody signs their own change, so somebody else has to hold each function."
-    submit_label = "Give them their roles"
+    title = "Approvers"
+    lead = "Users cannot approve their own changes, so assign another user to each approver group."
+    submit_label = "Assign roles"
     needs = Permission.MANAGE_MEMBERS
 
-    def standing(self, here: Situation) -> Progress:
-        """Done when these people could meet every rule."""
-        if not here.policies:
+    def standing(self, state: Situation) -> Progress:
+        """Complete when the project's members can satisfy every approval rule."""
+        if not state.policies:
             return Progress()
-        if not any(here.rules):
-            return Progress(is_done=True, says=["These policies ask nobody to sign."])
-        possible = (
+        if not any(state.rules):
+            return Progress(is_done=True, says=["These policies require no approvals."])
+        results = (
             could_ever_be_met(
-                [Rule(each.name, each.required, _holders(each, here)) for each in rules]
+                [Rule(rule.name, rule.required, _holders(rule, state)) for rule in rules]
             )
-            for rules in here.rules
+            for rules in state.rules
         )
-        says = list(dict.fromkeys(each.sentence for each in possible if not each))
-        if not says:
-            return Progress(is_done=True, says=["Somebody can sign for every function."])
-        members = reverse("catalog:project-members", args=[here.project.slug])
-        # Where each function has its people, but they are the same ones, only somebody who looks can tell.
-        links = [] if missing(here) else [(members, "Give somebody else a role")]
-        return Progress(says=says, links=links)
+        messages = list(dict.fromkeys(result.sentence for result in results if not result))
+        if not messages:
+            return Progress(is_done=True, says=["Every approval rule has enough approvers."])
+        members = reverse("catalog:project-members", args=[state.project.slug])
+        # Every group has members, but they overlap. An administrator must choose whom to add.
+        links = [] if missing(state) else [(members, "Manage members")]
+        return Progress(says=messages, links=links)
 
-    def form(self, here: Situation, data: Any = None) -> forms.Form | None:
-        """Offer whoever holds the function elsewhere."""
-        return PeopleForm(here, data) if missing(here) else None
+    def form(self, state: Situation, data: Any = None) -> forms.Form | None:
+        """Suggest users who have the role in other projects."""
+        return PeopleForm(state, data) if missing(state) else None
 
-    def act(self, here: Situation, fields: dict[str, Any]) -> str:
-        """Give each the first role that the rule names, or the one they hold elsewhere."""
-        for rule in missing(here):
+    def act(self, state: Situation, fields: dict[str, Any]) -> str:
+        """Grant each user the matching role that they have elsewhere, or else the rule's first role."""
+        for rule in missing(state):
             field = _field_of(rule)
-            person = User.objects.filter(kind=UserKind.PERSON, username=fields[field]).first()
-            if person is None:
-                raise InvalidInput.of(field, "There is no person of that user name.")
-            memberships = Membership.objects.live().filter(user=person, role__slug__in=rule.roles)
+            user = User.objects.filter(kind=UserKind.PERSON, username=fields[field]).first()
+            if user is None:
+                raise InvalidInput.of(field, "No user has this username.")
+            memberships = Membership.objects.live().filter(user=user, role__slug__in=rule.roles)
             slug = memberships.values_list("role__slug", flat=True).first() or rule.roles[0]
             role = Role.objects.get(slug=slug)
-            if person.pk not in here.people[slug]:
-                give_membership(here.project, role=role, user=person, by=here.caller)
-        return "They have their roles, and find in their inbox what waits for them."
+            if user.pk not in state.people[slug]:
+                give_membership(state.project, role=role, user=user, by=state.caller)
+        return "Roles assigned. Approvers will see requests in their inbox."
 
 
-def missing(here: Situation) -> list[ApprovalRule]:
-    """Return the functions, each once, for which too few people could sign."""
-    found = (rule for rules in here.rules for rule in rules if rule.roles)
-    few = (rule for rule in found if len(_holders(rule, here)) < rule.required)
-    return list({rule.roles: rule for rule in few}.values())
+def missing(state: Situation) -> list[ApprovalRule]:
+    """Return the rules with too few approvers, one per set of roles."""
+    role_rules = (rule for rules in state.rules for rule in rules if rule.roles)
+    understaffed = (rule for rule in role_rules if len(_holders(rule, state)) < rule.required)
+    return list({rule.roles: rule for rule in understaffed}.values())
 
 
 def _field_of(rule: ApprovalRule) -> str:
     return f"for_{'_or_'.join(rule.roles)}"
 
 
-def _holders(rule: ApprovalRule, here: Situation) -> frozenset[int]:
-    found = set().union(*(here.people.get(role, set()) for role in rule.roles))
+def _holders(rule: ApprovalRule, state: Situation) -> frozenset[int]:
+    user_ids = set().union(*(state.people.get(role, set()) for role in rule.roles))
     if rule.users or rule.teams:
-        named = User.objects.filter(username__in=rule.users) | User.objects.filter(
+        named_users = User.objects.filter(username__in=rule.users) | User.objects.filter(
             teams__slug__in=rule.teams
         )
-        found |= set(named.values_list("pk", flat=True))
-    return frozenset(found)
+        user_ids |= set(named_users.values_list("pk", flat=True))
+    return frozenset(user_ids)
 
 
-def _usual(rule: ApprovalRule, here: Situation, taken: set[str]) -> str:
-    """Return who holds the function in most other projects, and is not asked for another one here."""
-    others = Membership.objects.live().filter(
+def _usual(rule: ApprovalRule, state: Situation, suggested: set[str]) -> str:
+    """Return the user who has the role in the most other projects and is not already suggested."""
+    memberships = Membership.objects.live().filter(
         role__slug__in=rule.roles, user__kind=UserKind.PERSON, user__is_active=True
     )
-    others = others.exclude(user__in=_holders(rule, here) | {here.caller.pk})
-    names = others.values_list("user__username", flat=True)
-    counted = (name for name, _ in Counter(sorted(names)).most_common() if name not in taken)
-    return next(counted, "")
+    memberships = memberships.exclude(user__in=_holders(rule, state) | {state.caller.pk})
+    names = memberships.values_list("user__username", flat=True)
+    candidates = (name for name, _ in Counter(sorted(names)).most_common() if name not in suggested)
+    return next(candidates, "")
 
 
 STEP: Final = People()

@@ -1,4 +1,4 @@
-"""The machine as which the team's pipeline calls, with its token and the pipeline to copy."""
+"""Setup step: create the CI service account, its token and an example pipeline."""
 
 from datetime import timedelta
 from typing import Any, Final
@@ -26,89 +26,86 @@ _SCOPES: Final = (TokenScope.READ, TokenScope.ARTIFACTS, TokenScope.RELEASES, To
 
 
 class PipelineForm(forms.Form):
-    """The CI system and, the first time, the image that it builds."""
+    """Choose the CI system and, on first use, the image that it builds."""
 
     system = forms.ChoiceField(
-        label="Your CI", choices=[(kind, each.title) for kind, each in STORED.items()]
+        label="CI system", choices=[(kind, template.title) for kind, template in STORED.items()]
     )
 
-    def __init__(self, here: Situation, data: Any = None) -> None:
+    def __init__(self, state: Situation, data: Any = None) -> None:
         super().__init__(data)
-        has_bindings = here.first_image is not None and next(unbound(here), None) is None
-        if here.has_builds or has_bindings or not any(map(binds_workloads, here.targets)):
+        has_bindings = state.first_image is not None and next(unbound(state), None) is None
+        if state.has_builds or has_bindings or not any(map(binds_workloads, state.targets)):
             return
-        name = here.first_image.name if here.first_image else f"{here.project.slug}-api"
+        name = state.first_image.name if state.first_image else f"{state.project.slug}-api"
         self.fields["image"] = forms.CharField(
             label="Image name",
             initial=name,
-            disabled=here.first_image is not None,
+            disabled=state.first_image is not None,
             max_length=200,
             validators=[ARTIFACT_NAME],
-            help_text="Of the first image that the pipeline builds, without registry or tag.",
+            help_text="The first image that the pipeline builds, without registry or tag.",
             widget=forms.TextInput(attrs=PLAIN_TEXT),
         )
-        self.fields["workload"] = workload_field(here, name, label="Where it runs")
+        self.fields["workload"] = workload_field(state, name, label="Workload")
 
 
 class Pipeline(Step):
-    """A machine that may build and ask, and never signs."""
+    """The service account can register builds and submit requests, but cannot approve them."""
 
     name = "pipeline"
     position = 40
     title = "Pipeline"
-    lead = (
-        "Your pipeline registers what it builds and asks for the change, with a token of its own."
-    )
-    submit_label = "Make its token"
-    again_label = "Another token"
+    lead = "Your pipeline uses its own API token to register builds and submit change requests."
+    submit_label = "Create token"
+    again_label = "Create another token"
     needs = Permission.MANAGE_SERVICE_ACCOUNTS
 
-    def standing(self, here: Situation) -> Progress:
-        """Done when it has sent something."""
-        machines = list(ServiceAccount.objects.filter(project=here.project).select_related("user"))
-        if here.has_builds:
-            return Progress(is_done=True, says=["Something has been built."])
-        if not machines:
+    def standing(self, state: Situation) -> Progress:
+        """Complete when a build is registered."""
+        accounts = list(ServiceAccount.objects.filter(project=state.project).select_related("user"))
+        if state.has_builds:
+            return Progress(is_done=True, says=["A build has been registered."])
+        if not accounts:
             return Progress()
-        name = machines[0].user.username
+        name = accounts[0].user.username
         page = reverse("catalog:service-account", args=[name])
         return Progress(
-            says=[f"{name} has not sent anything yet. What it sends appears here by itself."],
-            links=[(page, f"Tokens of {name}")],
+            says=[f"Waiting for the first build from {name}. This page updates automatically."],
+            links=[(page, f"View tokens of {name}")],
             waits=True,
         )
 
-    def form(self, here: Situation, data: Any = None) -> forms.Form:
-        """Ask for what the script needs."""
-        return PipelineForm(here, data)
+    def form(self, state: Situation, data: Any = None) -> forms.Form:
+        return PipelineForm(state, data)
 
-    def act(self, here: Situation, fields: dict[str, Any]) -> Shown:
-        """Create the machine, if there is none, and a token that is shown once."""
-        image = _bind_first_image(here, fields) if "image" in fields else here.first_image
-        name = f"{here.project.slug}-ci"
-        machine = ServiceAccount.objects.filter(project=here.project, user__username=name).first()
-        if machine is None:
-            machine = create_service_account(
-                here.project, username=name, description="The pipeline", by=here.caller
+    def act(self, state: Situation, fields: dict[str, Any]) -> Shown:
+        """Create the service account if needed, and a token that is shown only once."""
+        image = _bind_first_image(state, fields) if "image" in fields else state.first_image
+        name = f"{state.project.slug}-ci"
+        account = ServiceAccount.objects.filter(project=state.project, user__username=name).first()
+        if account is None:
+            account = create_service_account(
+                state.project, username=name, description="CI pipeline", by=state.caller
             )
-        if not machine.user.memberships.live().filter(project=here.project).exists():
+        if not account.user.memberships.live().filter(project=state.project).exists():
             role = Role.objects.get(slug=_ROLE)
-            give_membership(here.project, role=role, user=machine.user, by=here.caller)
+            give_membership(state.project, role=role, user=account.user, by=state.caller)
         kind = fields["system"]
         _, token = issue_token(
-            machine.user,
+            account.user,
             name=STORED[kind].title[:100],
             scopes=_SCOPES,
             expires_at=timezone.now() + _VALID,
-            by=here.caller,
+            by=state.caller,
         )
-        first = here.environments[0].name if here.environments else "staging"
-        reports = here.first_reports
+        first_environment = state.environments[0].name if state.environments else "staging"
+        reports = state.first_reports
         pipeline = first_pipeline(
             kind,
-            here.project.slug,
-            to=first,
-            with_reports=bool(reports) or (kind != "shell" and here.needs_reports),
+            state.project.slug,
+            to=first_environment,
+            with_reports=bool(reports) or (kind != "shell" and state.needs_reports),
             image=image.name if image else "",
         )
         return Shown(
@@ -116,22 +113,22 @@ class Pipeline(Step):
                 "token": token,
                 "token_of": name,
                 "where": STORED[kind].where,
-                "reports": f"{first} asks for: {', '.join(reports)}" if reports else "",
-                # Whoever tries it in a shell copies all of it at once.
+                "reports": f"{first_environment} requires: {', '.join(reports)}" if reports else "",
+                # Include the token, so that the script can be pasted into a shell as is.
                 "pipeline": pipeline.replace("gh_…", token),
             }
         )
 
 
-def _bind_first_image(here: Situation, fields: dict[str, Any]) -> Artifact:
+def _bind_first_image(state: Situation, fields: dict[str, Any]) -> Artifact:
     """Bind the image before its first build; otherwise the first change request would be blocked."""
     workload = parse_workload("workload", fields["workload"])
     image = declare_artifact(
-        here.project, name=fields["image"], kind=ArtifactKind.IMAGE, by=here.caller
+        state.project, name=fields["image"], kind=ArtifactKind.IMAGE, by=state.caller
     )
-    for target, artifact in list(unbound(here)):
+    for target, artifact in list(unbound(state)):
         if artifact == image:
-            bind(target, image, workload, by=here.caller)
+            bind(target, image, workload, by=state.caller)
     return image
 
 

@@ -1,4 +1,4 @@
-"""What must hold before a release goes on, and who signs."""
+"""Setup step: activate a policy in each environment."""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping
@@ -20,74 +20,82 @@ from releases.policy_presets import known_presets, policy_from
 
 
 class PolicyForm(forms.Form):
-    """One policy for each environment."""
+    """Choose one policy for each environment."""
 
-    def __init__(self, here: Situation, data: Any = None) -> None:
+    def __init__(self, state: Situation, data: Any = None) -> None:
         super().__init__(data)
         offered = {version.policy.name: version for version in PolicyVersion.objects.offered()}
-        for index, each in enumerate(here.environments):
-            if not here.permissions.may(Permission.ACTIVATE_POLICY, each.pk):
+        for index, environment in enumerate(state.environments):
+            if not state.permissions.may(Permission.ACTIVATE_POLICY, environment.pk):
                 continue
-            holds = each.pk in here.policies
-            earlier = here.environments[:index]
+            has_policy = environment.pk in state.policies
+            earlier = state.environments[:index]
             usable = _filter_usable(offered, earlier)
-            self.fields[f"in_{each.pk}"] = forms.ChoiceField(
-                label=each.name,
+            self.fields[f"in_{environment.pk}"] = forms.ChoiceField(
+                label=environment.name,
                 choices=[
-                    ("", "As it is" if holds else "Choose a policy"),
-                    *_choices(usable.values(), here),
+                    ("", "Keep current policy" if has_policy else "Choose a policy"),
+                    *_choices(usable.values(), state),
                 ],
-                initial="" if holds else _usual(each, usable, offered),
+                initial="" if has_policy else _usual(environment, usable, offered),
                 help_text=f"A release must be deployed to {earlier[-1].name} first."
                 if earlier
                 else "",
-                required=not holds,
+                required=not has_policy,
             )
 
 
 class PolicyStep(Step):
-    """A published policy, or one to start with."""
+    """Offer published policies and presets."""
 
     name = "policy"
     position = 20
     title = "Policy"
     lead = (
-        "What must hold before a release goes there, and who signs. It can be changed at any time."
+        "A policy sets the gates and approvals required to deploy. You can change it at any time."
     )
-    submit_label = "Put in force"
+    submit_label = "Activate"
     needs = Permission.ACTIVATE_POLICY
 
-    def standing(self, here: Situation) -> Progress:
-        """Done when one holds everywhere."""
-        says = [
-            _describe(environment, here.policies[environment.pk].policy_version, previous)
-            for previous, environment in pairwise([None, *here.environments])
-            if environment and environment.pk in here.policies
+    def standing(self, state: Situation) -> Progress:
+        """Complete when every environment has an active policy."""
+        messages = [
+            _describe(environment, state.policies[environment.pk].policy_version, previous)
+            for previous, environment in pairwise([None, *state.environments])
+            if environment and environment.pk in state.policies
         ]
-        if here.environments and not says and not _choices(PolicyVersion.objects.offered(), here):
-            says = ["No policy is published yet. Somebody who may edit policies begins with one."]
-            return Progress(says=says)
-        return Progress(0 < len(here.environments) == len(says), says)
+        if (
+            state.environments
+            and not messages
+            and not _choices(PolicyVersion.objects.offered(), state)
+        ):
+            messages = [
+                "No policy is published yet. Ask a user who can edit policies to create one."
+            ]
+            return Progress(says=messages)
+        return Progress(0 < len(state.environments) == len(messages), messages)
 
-    def form(self, here: Situation, data: Any = None) -> forms.Form | None:
-        """Offer what others use in such a place first."""
-        return PolicyForm(here, data) if here.environments else None
+    def form(self, state: Situation, data: Any = None) -> forms.Form | None:
+        """Preselect the policies used in other environments of the same tier."""
+        return PolicyForm(state, data) if state.environments else None
 
-    def act(self, here: Situation, fields: dict[str, Any]) -> str:
-        """Put them in force."""
-        for index, each in enumerate(here.environments):
-            kind, _, chosen = fields.get(f"in_{each.pk}", "").partition(":")
+    def act(self, state: Situation, fields: dict[str, Any]) -> str:
+        """Activate the selected policies."""
+        for index, environment in enumerate(state.environments):
+            kind, _, chosen = fields.get(f"in_{environment.pk}", "").partition(":")
             if not kind:
                 continue
             version = (
                 PolicyVersion.objects.offered().get(pk=chosen)
                 if kind == "version"
-                else policy_from(chosen, by=here.caller)
+                else policy_from(chosen, by=state.caller)
             )
             if index:
-                version = require_predecessor(version, here.environments[index - 1], by=here.caller)
-            activate_policy(each, version, by=here.caller)
-        return "The policies are in force."
+                version = require_predecessor(
+                    version, state.environments[index - 1], by=state.caller
+                )
+            activate_policy(environment, version, by=state.caller)
+        return "Policies activated."
 
 
 def _describe(
@@ -114,15 +122,15 @@ def _filter_usable(
     }
 
 
-def _choices(offered: Iterable[PolicyVersion], here: Situation) -> list[tuple[str, str]]:
-    by_title = sorted(offered, key=lambda each: each.policy.title)
-    found = [(f"version:{each.pk}", _in_short(each)) for each in by_title]
-    if allowed_portal(here.caller, PortalPermission.EDIT_POLICIES):
-        found += [
-            (f"preset:{name}", f"New: {each['title']} ({_asks(each['document'])})")
-            for name, each in known_presets().items()
+def _choices(offered: Iterable[PolicyVersion], state: Situation) -> list[tuple[str, str]]:
+    by_title = sorted(offered, key=lambda version: version.policy.title)
+    choices = [(f"version:{version.pk}", _in_short(version)) for version in by_title]
+    if allowed_portal(state.caller, PortalPermission.EDIT_POLICIES):
+        choices += [
+            (f"preset:{name}", f"New: {preset['title']} ({_asks(preset['document'])})")
+            for name, preset in known_presets().items()
         ]
-    return found
+    return choices
 
 
 def _in_short(version: PolicyVersion) -> str:
@@ -130,8 +138,8 @@ def _in_short(version: PolicyVersion) -> str:
 
 
 def _asks(document: Mapping[str, Any]) -> str:
-    """Return how much it asks of an image, which is what most pipelines build."""
-    return f"asks for {in_short(Policy.from_document(document), ArtifactKind.IMAGE)}"
+    """Summarize the requirements for an image, the most common artifact kind."""
+    return f"requires {in_short(Policy.from_document(document), ArtifactKind.IMAGE)}"
 
 
 def _usual(
@@ -146,22 +154,24 @@ def _usual(
         for name, version in usable.items()
         if not is_production or Policy.from_document(version.document).approvals
     }
-    alike = PolicyActivation.objects.filter(ended_at=None, environment__tier=environment.tier)
-    used = alike.order_by("policy_version").values_list("policy_version__policy__name", flat=True)
+    activations = PolicyActivation.objects.filter(ended_at=None, environment__tier=environment.tier)
+    used = activations.order_by("policy_version").values_list(
+        "policy_version__policy__name", flat=True
+    )
     names = (name if name in usable else get_base_name(offered[name]) for name in used)
-    counted = [allowed[name] for name, _ in Counter(names).most_common() if name in allowed]
-    if counted:  # of several, the one that was there first
-        return f"version:{next(filter(_is_for_images, counted), counted[0]).pk}"
+    ranked = [allowed[name] for name, _ in Counter(names).most_common() if name in allowed]
+    if ranked:  # Ties go to the oldest policy.
+        return f"version:{next(filter(_is_for_images, ranked), ranked[0]).pk}"
     preset = "small-team" if is_production else "nobody-signs"
-    if preset in offered:  # it may have been edited since it was created
+    if preset in offered:  # The preset's policy may have been edited since it was created.
         return f"version:{allowed[preset].pk}" if preset in allowed else ""
     return f"preset:{preset}"
 
 
 def _is_for_images(version: PolicyVersion) -> bool:
-    """Return whether none of its gates is about other things only, such as models."""
+    """Return whether all gates apply to images, rather than only to other kinds such as models."""
     kinds = (gate.applies_to.kinds for gate in Policy.from_document(version.document).gates)
-    return all(not each or ArtifactKind.IMAGE in each for each in kinds)
+    return all(not kind or ArtifactKind.IMAGE in kind for kind in kinds)
 
 
 STEP: Final = PolicyStep()

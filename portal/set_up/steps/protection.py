@@ -1,4 +1,4 @@
-"""The last step: production is protected once one administrator has finished the setup."""
+"""Setup step: protect production once the first administrator has finished configuring it."""
 
 from typing import Any, Final
 
@@ -11,36 +11,36 @@ from portal.set_up.step import Progress, Step
 
 
 class Protection(Step):
-    """Completes itself with the first deployment, for environments that the wizard created."""
+    """For environments created by the wizard, the first deployment completes this step."""
 
     name = "protection"
     position = 60
     title = "Protection"
-    lead = "A second person must approve changes that could weaken a protected environment."
+    lead = "A second user must approve changes that could weaken a protected environment."
     submit_label = "Protect production"
-    again_label = "Protect it now"
+    again_label = "Protect now"
 
-    def standing(self, here: Situation) -> Progress:
-        """Done when every production environment is protected."""
-        production = _get_production(here)
-        is_done = bool(here.environments) and all(env.protected for env in production)
+    def standing(self, state: Situation) -> Progress:
+        """Complete when every production environment is protected."""
+        production = _get_production(state)
+        is_done = bool(state.environments) and all(env.protected for env in production)
         messages = [_describe(env) for env in production]
         if is_done and not production:
             messages = ["This project has no production environment."]
         return Progress(is_done, messages)
 
-    def form(self, here: Situation, data: Any = None) -> forms.Form | None:
-        """Only a button."""
-        return None if all(env.protected for env in _get_production(here)) else forms.Form(data)
+    def form(self, state: Situation, data: Any = None) -> forms.Form | None:
+        """Return an empty form, which renders as a button."""
+        return None if all(env.protected for env in _get_production(state)) else forms.Form(data)
 
-    def act(self, here: Situation, fields: dict[str, Any]) -> str:
+    def act(self, state: Situation, fields: dict[str, Any]) -> str:
         """Protect all production environments."""
-        protect_production(here.project, by=here.caller)
+        protect_production(state.project, by=state.caller)
         return "Production is protected."
 
 
-def _get_production(here: Situation) -> list[Environment]:
-    return [env for env in here.environments if env.tier == Tier.PRODUCTION]
+def _get_production(state: Situation) -> list[Environment]:
+    return [env for env in state.environments if env.tier == Tier.PRODUCTION]
 
 
 def _describe(environment: Environment) -> str:
@@ -48,8 +48,8 @@ def _describe(environment: Environment) -> str:
         return f"{environment.name} is protected."
     if environment.protect_after_setup:
         return (
-            f"{environment.name} becomes protected when the first release is deployed. From then on, "
-            "weakening its configuration needs a second person."
+            f"{environment.name} becomes protected when the first release is deployed. From then "
+            "on, a second user must approve changes that weaken its configuration."
         )
     return f"{environment.name} is not protected: one administrator can change its configuration."
 

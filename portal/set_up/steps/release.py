@@ -1,4 +1,4 @@
-"""The first release: where its images run, and the change request that puts it there."""
+"""Setup step: bind the images and deploy the first release."""
 
 from typing import Any, Final
 
@@ -16,60 +16,66 @@ from releases.states import UNDER_WAY
 
 
 class BindingsForm(forms.Form):
-    """Where each image runs, in every environment alike."""
+    """Choose each image's workload, for all environments at once."""
 
-    def __init__(self, here: Situation, data: Any = None) -> None:
+    def __init__(self, state: Situation, data: Any = None) -> None:
         super().__init__(data)
-        for image in sorted({image.name: image for _, image in unbound(here)}.values(), key=str):
-            self.fields[f"runs_{image.pk}"] = workload_field(here, image.name, label=image.name)
+        for image in sorted({image.name: image for _, image in unbound(state)}.values(), key=str):
+            self.fields[f"runs_{image.pk}"] = workload_field(state, image.name, label=image.name)
 
 
 class FirstRelease(Step):
-    """Ends with something that runs."""
-
     name = "release"
     position = 50
     title = "First release"
-    lead = "What the pipeline built is put on the first environment, once its policy lets it."
-    submit_label = "It runs there"
+    lead = "Deploy the pipeline's build to the first environment once it meets the policy."
+    submit_label = "Save bindings"
 
-    def standing(self, here: Situation) -> Progress:
-        """Done when something was put somewhere."""
-        project = here.project
-        arrived = project.change_requests.filter(deployments__state=DeploymentState.SUCCEEDED)
-        done = arrived.select_related("release", "environment").order_by("number").first()
-        if done:
-            says = [f"{project.name} {done.release.version} runs in {done.environment.name}."]
-            return Progress(is_done=True, says=says)
-        if not here.has_builds:
+    def standing(self, state: Situation) -> Progress:
+        """Complete after the first successful deployment."""
+        project = state.project
+        deployed = project.change_requests.filter(deployments__state=DeploymentState.SUCCEEDED)
+        first_deployed = (
+            deployed.select_related("release", "environment").order_by("number").first()
+        )
+        if first_deployed:
+            messages = [
+                (
+                    f"{project.name} {first_deployed.release.version} was deployed to "
+                    f"{first_deployed.environment.name}."
+                )
+            ]
+            return Progress(is_done=True, says=messages)
+        if not state.has_builds:
             return Progress()
-        if next(unbound(here), None):
-            return Progress(says=["Say where in the cluster it runs."])
-        asked = project.change_requests.select_related("release", "environment")
-        newest = asked.order_by("-number").first()
+        if next(unbound(state), None):
+            return Progress(says=["Choose a workload for each image."])
+        requests = project.change_requests.select_related("release", "environment")
+        newest = requests.order_by("-number").first()
         if newest:
-            story = Story.of(newest.number, here.caller)
+            detail = Story.of(newest.number, state.caller)
             return Progress(
-                says=[f"{newest.release.version} is to be put on {newest.environment.name}."],
-                next_step=next_step(story) if story else None,
-                links=[(address_of(newest.number), f"Open {newest.label}")],
+                says=[
+                    f"Deployment of {newest.release.version} to {newest.environment.name} was requested."
+                ],
+                next_step=next_step(detail) if detail else None,
+                links=[(address_of(newest.number), f"View {newest.label}")],
                 waits=newest.state in UNDER_WAY,
             )
-        sealed = project.releases.exists()
-        page = "releases:new-change-request" if sealed else "releases:new-release"
-        words = "Ask for the first change" if sealed else "Seal the first release"
-        return Progress(links=[(reverse(page, args=[project.slug]), words)], waits=True)
+        has_release = project.releases.exists()
+        route = "releases:new-change-request" if has_release else "releases:new-release"
+        label = "New change request" if has_release else "Create release"
+        return Progress(links=[(reverse(route, args=[project.slug]), label)], waits=True)
 
-    def form(self, here: Situation, data: Any = None) -> forms.Form | None:
-        """Offer what was found in the cluster."""
-        return BindingsForm(here, data) if next(unbound(here), None) else None
+    def form(self, state: Situation, data: Any = None) -> forms.Form | None:
+        return BindingsForm(state, data) if next(unbound(state), None) else None
 
-    def act(self, here: Situation, fields: dict[str, Any]) -> str:
-        """Bind them in every environment."""
-        for target, image in list(unbound(here)):
+    def act(self, state: Situation, fields: dict[str, Any]) -> str:
+        """Bind the images in every environment."""
+        for target, image in list(unbound(state)):
             field = f"runs_{image.pk}"
-            bind(target, image, parse_workload(field, fields[field]), by=here.caller)
-        return "It is known where the images run."
+            bind(target, image, parse_workload(field, fields[field]), by=state.caller)
+        return "Bindings saved."
 
 
 STEP: Final = FirstRelease()

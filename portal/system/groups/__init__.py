@@ -1,1 +1,1 @@
-"""One file for each kind of part; `GROUP` is what the page asks."""
+"""Sections of the system status page. Each module defines a ``GROUP``."""

@@ -1,4 +1,4 @@
-"""Backups, as the operator's job and PostgreSQL tell of them."""
+"""Backup status, from the backup job's reports and PostgreSQL's WAL archiver."""
 
 from collections.abc import Iterator
 from datetime import timedelta
@@ -29,38 +29,38 @@ def _parts() -> Iterator[Part]:
             yield Part(
                 name="WAL archive",
                 how=How.BAD,
-                sentence=f"PostgreSQL could not archive its log on {in_words(failed)}, nor since.",
-                next_step="PostgreSQL's own log says why. Its disk fills until that is put right.",
+                sentence=f"WAL archiving failed on {in_words(failed)} and has not succeeded since.",
+                next_step="Check the PostgreSQL log. The database disk fills up until archiving works again.",
             )
         elif archived:
-            sentence = f"PostgreSQL last archived its log on {in_words(archived)}."
-            yield Part(name="WAL archive", how=How.GOOD, sentence=sentence)
+            message = f"Last archived on {in_words(archived)}."
+            yield Part(name="WAL archive", how=How.GOOD, sentence=message)
 
 
 def _last_backup() -> Part:
-    noted = Event.objects.filter(type__in=[PortalEvent.BACKED_UP, PortalEvent.BACKUP_FAILED])
-    last = noted.order_by("-recorded_at").values_list("type", "recorded_at").first()
-    name, manual = "Last backup", reverse("portal:help-page", args=["administration/backup"])
+    events = Event.objects.filter(type__in=[PortalEvent.BACKED_UP, PortalEvent.BACKUP_FAILED])
+    last = events.order_by("-recorded_at").values_list("type", "recorded_at").first()
+    name, help_url = "Last backup", reverse("portal:help-page", args=["administration/backup"])
     if last is None:
         return Part(
             name=name,
             how=How.UNKNOWN,
-            sentence="No job has told of one.",
-            next_step="Let your backup job end with “manage.py note_backup”.",
-            url=manual,
+            sentence="No backup reported.",
+            next_step="Run “manage.py note_backup” at the end of your backup job.",
+            url=help_url,
         )
     kind, at = last
     failed = kind == PortalEvent.BACKUP_FAILED
-    is_due = failed or timezone.now() - at > timedelta(hours=settings.BACKUP_MAX_AGE_HOURS)
+    needs_backup = failed or timezone.now() - at > timedelta(hours=settings.BACKUP_MAX_AGE_HOURS)
     return Part(
         name=name,
-        how=How.BAD if is_due else How.GOOD,
-        sentence=f"It {'failed' if failed else 'was made'} on {in_words(at)}.",
-        next_step="See the log of your backup job, and run it again." if is_due else "",
-        url=manual,
+        how=How.BAD if needs_backup else How.GOOD,
+        sentence=f"The last backup {'failed' if failed else 'completed'} on {in_words(at)}.",
+        next_step="Check the backup job's log and run the job again." if needs_backup else "",
+        url=help_url,
     )
 
 
 GROUP: Final = Group(
-    title="Backups", position=80, parts=_parts, nothing="They are watched elsewhere."
+    title="Backups", position=80, parts=_parts, nothing="Backup monitoring is disabled."
 )

@@ -1,4 +1,4 @@
-"""Room for files, as this web server sees it."""
+"""Free disk space on this web server."""
 
 import shutil
 from collections.abc import Iterator
@@ -11,25 +11,24 @@ from django.template.defaultfilters import filesizeformat
 from portal.system.part import Group, How, Part
 
 LITTLE: Final = 0.1
-"""Of the disk."""
 
 
 def _parts() -> Iterator[Part]:
-    places = {
-        "Reports": settings.STORAGES["evidence"]["OPTIONS"]["location"],
+    directories = {
+        "Evidence": settings.STORAGES["evidence"]["OPTIONS"]["location"],
         "Evidence packs": settings.PACKS_ROOT,
         "Published log": settings.LOG_ROOT,
     }
-    for name, place in places.items():
-        if not Path(place).is_dir():
-            continue  # it is on another machine, or nothing was written yet
-        disk = shutil.disk_usage(place)
+    for name, directory in directories.items():
+        if not Path(directory).is_dir():
+            continue  # On another host, or not created yet.
+        disk = shutil.disk_usage(directory)
         is_full = disk.free < LITTLE * disk.total
         yield Part(
             name=name,
             how=How.BAD if is_full else How.GOOD,
-            sentence=f"{filesizeformat(disk.free)} of {filesizeformat(disk.total)} are free.",
-            next_step="Make the disk larger, or keep things for a shorter time." if is_full else "",
+            sentence=f"{filesizeformat(disk.free)} of {filesizeformat(disk.total)} free.",
+            next_step="Increase the disk size or shorten the retention periods." if is_full else "",
         )
 
 

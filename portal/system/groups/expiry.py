@@ -1,4 +1,4 @@
-"""Certificates, and tokens of machines, that end."""
+"""Expiry of certificates and service account tokens."""
 
 from collections.abc import Iterator
 from datetime import timedelta
@@ -22,39 +22,44 @@ def _parts() -> Iterator[Part]:
 
 
 def _certificates() -> Iterator[Part]:
-    ends, now = noted_certificates(), timezone.now()
-    if ends is None:
+    expiry_dates, now = noted_certificates(), timezone.now()
+    if expiry_dates is None:
         yield Part(
             name="Certificates",
             how=How.UNKNOWN,
-            sentence="No worker has read them lately.",
-            next_step="See that beat and a worker run.",
+            sentence="No worker has checked the certificates recently.",
+            next_step="Make sure that Celery beat and a worker are running.",
         )
-    for name, end in (ends or {}).items():
-        is_due = end < now + SOON
+    for name, expires_at in (expiry_dates or {}).items():
+        expires_soon = expires_at < now + SOON
         yield Part(
             name=name,
-            how=How.BAD if is_due else How.GOOD,
-            sentence=f"The certificate {'ended' if end < now else 'ends'} on {in_words(end)}.",
-            next_step="Mount a new one under the same name." if is_due else "",
+            how=How.BAD if expires_soon else How.GOOD,
+            sentence=(
+                f"The certificate {'expired' if expires_at < now else 'expires'} on "
+                f"{in_words(expires_at)}."
+            ),
+            next_step="Mount a renewed certificate under the same file name."
+            if expires_soon
+            else "",
         )
 
 
 def _tokens() -> Iterator[Part]:
-    """Yield those that are in use and end soon; what was issued for a short time is meant to end."""
+    """Yield tokens in use that expire soon, except those issued as short-lived."""
     now = timezone.now()
-    ending = ApiToken.objects.usable(now).filter(
+    expiring = ApiToken.objects.usable(now).filter(
         user__in=ServiceAccount.objects.values("user"),
         expires_at__lt=now + SOON,
         created_at__lt=F("expires_at") - SOON,
         last_used_at__isnull=False,
     )
-    for token in ending.select_related("user").order_by("expires_at"):
+    for token in expiring.select_related("user").order_by("expires_at"):
         yield Part(
             name=f"Token “{token.name}” of {token.user.username}",
             how=How.BAD,
-            sentence=f"It ends on {in_words(token.expires_at)}.",
-            next_step="Issue the next one, give it to the pipeline, and revoke this one.",
+            sentence=f"The token expires on {in_words(token.expires_at)}.",
+            next_step="Create a new token, update the pipeline, then revoke this token.",
             url=reverse("catalog:service-account", args=[token.user.username]),
         )
 
@@ -63,5 +68,5 @@ GROUP: Final = Group(
     title="Certificates and tokens",
     position=90,
     parts=_parts,
-    nothing="No certificate is mounted, and no token that a machine uses ends within two weeks.",
+    nothing="No certificates are mounted, and no service account token in use expires within two weeks.",
 )

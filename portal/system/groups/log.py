@@ -1,4 +1,4 @@
-"""The audit log, and the systems that get a copy."""
+"""Status of the audit log and its streaming destinations."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -13,27 +13,27 @@ from portal.system.part import Group, How, Part
 
 
 def _parts() -> Iterator[Part]:
-    alarms = list(open_alarms())
-    if not alarms:
+    alerts = list(open_alarms())
+    if not alerts:
         yield Part(
             name="Audit log",
             how=How.GOOD,
-            sentence="No alarm is open.",
+            sentence="No open alerts.",
             url=reverse("audit:health"),
         )
-    for alarm in alarms:
+    for alert in alerts:
         yield Part(
-            name="Audit log", how=How.BAD, sentence=alarm.sentence, url=reverse("audit:health")
+            name="Audit log", how=How.BAD, sentence=alert.sentence, url=reverse("audit:health")
         )
     destinations = list(Destination.objects.order_by("name"))
-    behind = lags(destinations)
-    for each in destinations:
-        health = health_of(each, behind[each.pk])
+    lag_by_destination = lags(destinations)
+    for destination in destinations:
+        health = health_of(destination, lag_by_destination[destination.pk])
         yield Part(
-            name=f"Copy to {each.name}",
+            name=f"Streaming to {destination.name}",
             how=How.BAD if health.tone in {"bad", "warn"} else How.GOOD,
             sentence=health.sentence,
-            url=reverse("audit:destination", args=[each.pk]),
+            url=reverse("audit:destination", args=[destination.pk]),
         )
 
 

@@ -1,4 +1,4 @@
-"""Messages that did not arrive."""
+"""Status of notification delivery."""
 
 from collections.abc import Iterator
 from datetime import timedelta
@@ -18,20 +18,23 @@ MOST: Final = 20
 
 def _parts() -> Iterator[Part]:
     since = timezone.now() - LATELY
-    given_up = Delivery.objects.filter(state=DeliveryState.GIVEN_UP, created_at__gte=since)
-    answers = given_up.order_by().values("answer").annotate(count=Count("pk")).order_by("-count")
-    found = list(answers[:MOST])
+    undelivered = Delivery.objects.filter(state=DeliveryState.GIVEN_UP, created_at__gte=since)
+    counts = undelivered.order_by().values("answer").annotate(count=Count("pk")).order_by("-count")
+    failures = list(counts[:MOST])
     failing = [*_paused(), *_failing()]
     yield from failing
-    if not found and not failing:
-        sentence = "No receiver fails, and nothing was given up in the last day."
-        yield Part(name="Notifications", how=How.GOOD, sentence=sentence)
-    for each in found:
+    if not failures and not failing:
+        message = "No failing recipients, and no undelivered notifications in the last 24 hours."
+        yield Part(name="Notifications", how=How.GOOD, sentence=message)
+    for failure in failures:
         yield Part(
-            name="Given up in the last day",
+            name="Undelivered in the last 24 hours",
             how=How.BAD,
-            sentence=f"{each['count']} with this: {each['answer'] or 'Nobody answered.'}",
-            next_step="Put the receiver right; whoever subscribed can send them again.",
+            sentence=f"{failure['count']} failed: {failure['answer'] or 'No response.'}",
+            next_step=(
+                "Fix the receiving endpoint. The subscription's owner can then resend the "
+                "notifications."
+            ),
         )
 
 
@@ -46,20 +49,25 @@ def _paused() -> Iterator[Part]:
 
 
 def _failing() -> Iterator[Part]:
-    """Yield the receivers that are still tried; people's own mail as one, since it has one server."""
+    """Yield recipients that are being retried. Personal email uses one server, so it is one row."""
     waiting = Delivery.objects.filter(state=DeliveryState.WAITING).values("subscription")
     failing = Subscription.objects.standing().filter(failures__gt=0, pk__in=waiting)
     if personal := failing.filter(only_mine=True).first():
-        next_step = "Check the mail server and its settings. What waits is sent by itself."
-        yield Part(name="E-mail", how=How.BAD, sentence=personal.trouble, next_step=next_step)
-    for each in failing.filter(only_mine=False)[:MOST]:
+        next_step = (
+            "Check the mail server and its settings. Pending messages are retried automatically."
+        )
+        yield Part(name="Email", how=How.BAD, sentence=personal.trouble, next_step=next_step)
+    for subscription in failing.filter(only_mine=False)[:MOST]:
         yield Part(
-            name=f"Subscription {each.pk} ({each.channel})",
+            name=f"Subscription {subscription.pk} ({subscription.channel})",
             how=How.BAD,
-            sentence=each.trouble,
-            next_step="Put the receiver right, and send a test. What waits is sent by itself.",
-            url=reverse("notifications:subscription", args=[each.pk]),
+            sentence=subscription.trouble,
+            next_step=(
+                "Fix the receiving endpoint and send a test. Pending messages are retried "
+                "automatically."
+            ),
+            url=reverse("notifications:subscription", args=[subscription.pk]),
         )
 
 
-GROUP: Final = Group(title="Messages and webhooks", position=60, parts=_parts)
+GROUP: Final = Group(title="Notifications and webhooks", position=60, parts=_parts)

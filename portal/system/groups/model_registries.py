@@ -1,4 +1,4 @@
-"""MLflow servers."""
+"""Sync status of model registries."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -17,17 +17,20 @@ _HOW: Final = {
 
 
 def _parts() -> Iterator[Part]:
-    for each in Registry.objects.filter(is_active=True).select_related("project", "sync"):
-        how = _HOW[SyncResult(each.sync.result)]
+    for registry in Registry.objects.filter(is_active=True).select_related("project", "sync"):
+        status = _HOW[SyncResult(registry.sync.result)]
         yield Part(
-            name=f"{each.project.slug}/{each.name}",
-            how=how,
-            sentence=each.sync.sentence or each.sync.get_result_display(),
-            next_step="It is read again by itself." if how == How.BAD else "",
-            url=reverse("models_registry:registry", args=[each.pk]),
+            name=f"{registry.project.slug}/{registry.name}",
+            how=status,
+            sentence=registry.sync.sentence or registry.sync.get_result_display(),
+            next_step="Gatehouse retries the sync automatically." if status == How.BAD else "",
+            url=reverse("models_registry:registry", args=[registry.pk]),
         )
 
 
 GROUP: Final = Group(
-    title="Model registries", position=40, parts=_parts, nothing="None is connected."
+    title="Model registries",
+    position=40,
+    parts=_parts,
+    nothing="No model registries are connected.",
 )

@@ -1,4 +1,4 @@
-"""The processes that everything needs."""
+"""Status of the core services and processes."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -11,37 +11,37 @@ from portal.health import OK, PARTS
 from portal.system.part import Group, How, Part
 
 _DOES: Final = {
-    "database": "PostgreSQL, which holds everything.",
-    "broker": "Redis or Valkey, through which workers hear of work at once.",
-    "worker": "Celery, which carries out changes and everything else that takes time.",
-    "sequencer": "Puts what is recorded in its place in the audit log.",
+    "database": "PostgreSQL stores all application data.",
+    "broker": "Redis or Valkey delivers tasks to the workers.",
+    "worker": "Celery runs deployments and other background tasks.",
+    "sequencer": "Appends recorded events to the audit log.",
 }
-_NEXT: Final = "See the process's own log, and start it again. Nothing is lost meanwhile."
+_NEXT: Final = "Check the process's log and restart it. No data is lost while it is down."
 
 
 def _parts() -> Iterator[Part]:
     for name, check in PARTS.items():
-        said = check()
-        if said == OK:
+        result = check()
+        if result == OK:
             yield Part(name=name.capitalize(), how=How.GOOD, sentence=_DOES.get(name, ""))
         else:
-            sentence = f"{said[:1].upper()}{said[1:]}."
-            yield Part(name=name.capitalize(), how=How.BAD, sentence=sentence, next_step=_NEXT)
-    watches = Watcher.objects.filter(lease_until__gt=timezone.now()).exists()
-    yield _by_its_word("Watcher", "Sees what runs on the clusters.", runs=watches)
+            message = f"{result[:1].upper()}{result[1:]}."
+            yield Part(name=name.capitalize(), how=How.BAD, sentence=message, next_step=_NEXT)
+    is_watching = Watcher.objects.filter(lease_until__gt=timezone.now()).exists()
+    yield _by_its_word("Watcher", "Observes the live state of clusters.", runs=is_watching)
     yield _by_its_word(
-        "Beat", "Begins what is scheduled, and what was left lying.", runs=is_alive("beat")
+        "Beat", "Starts scheduled tasks and recovers stalled work.", runs=is_alive("beat")
     )
     yield _by_its_word(
-        "Notifier", "Sends messages, and answers CI systems.", runs=is_alive("notifier")
+        "Notifier", "Sends notifications and responds to CI systems.", runs=is_alive("notifier")
     )
 
 
-def _by_its_word(name: str, does: str, *, runs: bool) -> Part:
+def _by_its_word(name: str, description: str, *, runs: bool) -> Part:
     if runs:
-        return Part(name=name, how=How.GOOD, sentence=does)
+        return Part(name=name, how=How.GOOD, sentence=description)
     return Part(
-        name=name, how=How.BAD, sentence=f"{does} It gives no sign of life.", next_step=_NEXT
+        name=name, how=How.BAD, sentence=f"{description} No recent heartbeat.", next_step=_NEXT
     )
 
 

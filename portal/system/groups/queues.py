@@ -1,4 +1,4 @@
-"""What waits to be done, and for how long."""
+"""Queue lengths and waiting times."""
 
 from collections.abc import Iterator
 from datetime import timedelta
@@ -15,24 +15,24 @@ from catalog.templatetags.ui import duration
 from portal.system.part import Group, How, Part
 from releases.models import ChangeRequest
 
-QUEUES: Final = {"default": "Work for any worker", "carry_out": "Changes to carry out"}
+QUEUES: Final = {"default": "Background tasks", "carry_out": "Deployment tasks"}
 MANY: Final = 500
-"""Messages: more than a healthy worker leaves lying."""
+"""A longer queue means that the workers are not keeping up."""
 LATE: Final = timedelta(minutes=5)
 
 
 def _parts() -> Iterator[Part]:
     yield from _messages()
     queued = ChangeRequest.objects.waiting_for_carry_out().order_by("state_since")
-    first = queued.values_list("number", "state_since").first()
-    if first:
-        number, since = first
+    oldest = queued.values_list("number", "state_since").first()
+    if oldest:
+        number, since = oldest
         yield _waiting(
-            "Changes in the queue", since, reverse("portal:change-request", args=[number])
+            "Queued change requests", since, reverse("portal:change-request", args=[number])
         )
     pending = oldest_pending()
     if pending:
-        yield _waiting("Entries of the audit log to seal", pending, reverse("audit:health"))
+        yield _waiting("Audit events awaiting sequencing", pending, reverse("audit:health"))
 
 
 def _messages() -> Iterator[Part]:
@@ -40,24 +40,24 @@ def _messages() -> Iterator[Part]:
         with redis.Redis.from_url(settings.CELERY_BROKER_URL, socket_timeout=1) as client:
             lengths = {name: int(client.llen(name)) for name in QUEUES}
     except RedisError:
-        yield Part(name="Messages", how=How.UNKNOWN, sentence="The broker does not answer.")
+        yield Part(name="Task queues", how=How.UNKNOWN, sentence="The broker is not responding.")
         return
     for name, title in QUEUES.items():
-        many = lengths[name] > MANY
+        is_backlogged = lengths[name] > MANY
         yield Part(
             name=title,
-            how=How.BAD if many else How.GOOD,
-            sentence=f"{lengths[name]} waiting.",
-            next_step="Start more workers." if many else "",
+            how=How.BAD if is_backlogged else How.GOOD,
+            sentence=f"{lengths[name]} pending.",
+            next_step="Start more workers." if is_backlogged else "",
         )
 
 
 def _waiting(name: str, since: object, url: str) -> Part:
-    waited = timezone.now() - since  # type: ignore[operator]  # a moment
+    waited = timezone.now() - since  # type: ignore[operator]  # a datetime
     return Part(
         name=name,
         how=How.BAD if waited > LATE else How.GOOD,
-        sentence=f"The oldest waits for {duration(int(waited.total_seconds()))}.",
+        sentence=f"The oldest has been waiting for {duration(int(waited.total_seconds()))}.",
         url=url,
     )
 

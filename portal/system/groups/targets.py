@@ -1,4 +1,4 @@
-"""Clusters, by the places on them that are in trouble."""
+"""Status of clusters, with each environment that has a connection problem."""
 
 from collections import defaultdict
 from collections.abc import Iterator
@@ -11,7 +11,7 @@ from deployments.observation.present import NO_WATCHER, NOT_YET, seen_in
 from portal.system.part import Group, How, Part
 
 _NO_TROUBLE: Final = ("", NOT_YET, NO_WATCHER)
-"""What the cluster is not to blame for."""
+"""Reasons for a missing observation that are not the cluster's fault."""
 
 
 def _parts() -> Iterator[Part]:
@@ -21,30 +21,36 @@ def _parts() -> Iterator[Part]:
     by_cluster = defaultdict(list)
     for target in targets:
         by_cluster[target.cluster_id].append(target)
-    seen = seen_in(each.environment_id for found in by_cluster.values() for each in found)
+    observations = seen_in(
+        cluster_target.environment_id
+        for cluster_targets in by_cluster.values()
+        for cluster_target in cluster_targets
+    )
     for cluster in Cluster.objects.all():
-        troubles = []
+        failures = []
         for target in by_cluster[cluster.pk]:
             test = getattr(target, "last_test", None)
             if test is not None and test.result in {TargetAnswer.REFUSED, TargetAnswer.NO_ANSWER}:
-                troubles.append((target, test.sentence))
-            elif seen[target.environment_id].why_not not in _NO_TROUBLE:
-                troubles.append((target, seen[target.environment_id].why_not))
-        if not troubles:
-            used = len(by_cluster[cluster.pk])
-            sentence = f"{used} environments are on it." if used != 1 else "1 environment is on it."
-            yield Part(name=cluster.name, how=How.GOOD, sentence=sentence)
-        for target, sentence in troubles:
-            place = target.environment
+                failures.append((target, test.sentence))
+            elif observations[target.environment_id].why_not not in _NO_TROUBLE:
+                failures.append((target, observations[target.environment_id].why_not))
+        if not failures:
+            count = len(by_cluster[cluster.pk])
+            message = f"Used by {count} environments." if count != 1 else "Used by 1 environment."
+            yield Part(name=cluster.name, how=How.GOOD, sentence=message)
+        for target, message in failures:
+            environment = target.environment
             yield Part(
-                name=f"{cluster.name}: {place.project.name} {place.name}",
+                name=f"{cluster.name}: {environment.project.name} {environment.name}",
                 how=How.BAD,
-                sentence=sentence,
-                next_step="Put it right, then test the target on the environment's page.",
-                url=reverse("deployments:environment", args=[place.project.slug, place.name]),
+                sentence=message,
+                next_step="Fix the problem, then select Test connection on the environment's page.",
+                url=reverse(
+                    "deployments:environment", args=[environment.project.slug, environment.name]
+                ),
             )
 
 
 GROUP: Final = Group(
-    title="Clusters", position=30, parts=_parts, nothing="No cluster is entered yet."
+    title="Clusters", position=30, parts=_parts, nothing="No clusters are configured."
 )

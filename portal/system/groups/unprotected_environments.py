@@ -1,4 +1,4 @@
-"""Production environments that one person can reconfigure."""
+"""Production environments that a single user can reconfigure."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -15,7 +15,7 @@ def _parts() -> Iterator[Part]:
         yield Part(
             name=f"{slug}/{environment.name}",
             how=How.NOTICE,
-            sentence="One person can change its policy, target or approvers.",
+            sentence="A single user can change this environment's policy, deployment target or approvers.",
             next_step="Turn on protection in the environment's settings.",
             url=reverse("catalog:environment-settings", args=[slug, environment.name]),
         )

@@ -1,5 +1,5 @@
--- Everything that the page of one change request shows beside its events: one statement, one moment.
--- Rows are whole where the page needs most of their columns; accounts are never read with their passwords.
+-- All data of the change request page except its events, in one query and thus one snapshot.
+-- Selects whole rows where the page needs most columns. Password hashes are never selected.
 SELECT json_build_object(
     'change_request', to_json(cr),
     'project', to_json(p),
@@ -62,7 +62,7 @@ SELECT json_build_object(
         FROM deployments_deployment d WHERE d.change_request_id = cr.number
         ORDER BY d.id DESC LIMIT 1
     ),
-    -- Where people asked for it, a rollback is what arrived as the other was marked.
+    -- For a manual rollback: the request that was deployed when this one was marked as rolled back.
     'taken_back_by', coalesce(
         (SELECT back.number FROM releases_changerequest back WHERE back.takes_back_id = cr.number),
         CASE WHEN cr.state = 'rolled_back' THEN (
@@ -112,7 +112,7 @@ SELECT json_build_object(
         )
         FROM releases_review rv WHERE rv.change_request_id = cr.number
     ),
-    -- What has not begun says so itself: it is blocked.
+    -- Only started requests: quarantine already shows as a blocker on the others.
     'barred', CASE WHEN cr.state IN ('deploying', 'verifying', 'deployed') THEN (
         SELECT json_agg(
             CASE WHEN b.project_id = cr.project_id THEN b.label ELSE left(b.digest, 19) END
