@@ -85,10 +85,10 @@ def _names_in(author: Mapping[str, str]) -> set[str]:
 
 
 def _perhaps_written_by(author_names: set[str]) -> list[ArtifactVersion]:
-    as_text = ArtifactVersion.objects.annotate(told=Lower(Cast("authors", TextField())))
+    as_text = ArtifactVersion.objects.annotate(authors_text=Lower(Cast("authors", TextField())))
     versions: dict[int, ArtifactVersion] = {}
     for name in sorted(author_names):
-        versions |= {version.pk: version for version in as_text.filter(told__contains=name)}
+        versions |= {version.pk: version for version in as_text.filter(authors_text__contains=name)}
     return [versions[pk] for pk in sorted(versions)]
 
 

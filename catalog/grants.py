@@ -36,20 +36,20 @@ ONLY_PEOPLE = frozenset(
 )
 
 _DERIVED: Final = """
-WITH held AS (
+WITH member_roles AS (
     SELECT m.id AS membership_id, m.project_id, m.expires_at, r.permissions,
            coalesce(m.user_id, tm.user_id) AS user_id
     FROM catalog_membership m
     JOIN catalog_role r ON r.id = m.role_id
     LEFT JOIN catalog_team_members tm ON tm.team_id = m.team_id
-    WHERE {these} AND m.ended_at IS NULL AND (m.expires_at IS NULL OR m.expires_at > {now})
+    WHERE {condition} AND m.ended_at IS NULL AND (m.expires_at IS NULL OR m.expires_at > {now})
 ), wanted AS (
-    SELECT u.id AS user_id, p.id AS permission_id, place.id AS content_object_id,
-           CASE WHEN bool_or(held.expires_at IS NULL) THEN NULL ELSE max(held.expires_at) END
+    SELECT u.id AS user_id, p.id AS permission_id, target.id AS content_object_id,
+           CASE WHEN bool_or(member_roles.expires_at IS NULL) THEN NULL ELSE max(member_roles.expires_at) END
                AS expires_at
-    FROM held
-    JOIN catalog_user u ON u.id = held.user_id AND u.is_active
-    JOIN auth_permission p ON p.codename = ANY(held.permissions) AND p.codename = ANY(%(verbs)s)
+    FROM member_roles
+    JOIN catalog_user u ON u.id = member_roles.user_id AND u.is_active
+    JOIN auth_permission p ON p.codename = ANY(member_roles.permissions) AND p.codename = ANY(%(codenames)s)
     JOIN django_content_type t ON t.id = p.content_type_id
         AND t.app_label = 'catalog' AND t.model = %(model)s
     JOIN {places}
@@ -98,13 +98,13 @@ class Grants:
 
         Needs ``parameters``.
         """
-        return _DERIVED.format(these="true", now="now()", places=self.places)
+        return _DERIVED.format(condition="true", now="now()", places=self.places)
 
     @property
     def sync(self) -> str:
         """SQL that updates the table to match the memberships of ``projects`` at the time ``now``."""
         derived = _DERIVED.format(
-            these="m.project_id = ANY(%(projects)s)", now="%(now)s", places=self.places
+            condition="m.project_id = ANY(%(projects)s)", now="%(now)s", places=self.places
         )
         return _SYNC.format(derived=derived, table=self.table, all_places=self.all_places)
 
@@ -112,7 +112,7 @@ class Grants:
 def _parameters(model: str, permissions: Iterable[Permission]) -> dict[str, Any]:
     return {
         "model": model,
-        "verbs": [permission.codename for permission in permissions],
+        "codenames": [permission.codename for permission in permissions],
         "person": UserKind.PERSON.value,
         "only_people": [permission.codename for permission in ONLY_PEOPLE],
         "not_while_archived": [permission.codename for permission in NOT_WHILE_ARCHIVED],
@@ -121,20 +121,20 @@ def _parameters(model: str, permissions: Iterable[Permission]) -> dict[str, Any]
 
 ON_PROJECTS: Final = Grants(
     table="catalog_projectuserobjectpermission",
-    places="""catalog_project place ON place.id = held.project_id
-        AND (place.archived_at IS NULL OR p.codename <> ALL(%(not_while_archived)s))""",
+    places="""catalog_project target ON target.id = member_roles.project_id
+        AND (target.archived_at IS NULL OR p.codename <> ALL(%(not_while_archived)s))""",
     all_places="SELECT unnest(%(projects)s::bigint[])",
     parameters=_parameters("project", PROJECT_PERMISSIONS),
 )
 ON_ENVIRONMENTS: Final = Grants(
     table="catalog_environmentuserobjectpermission",
-    places="""catalog_environment place ON place.project_id = held.project_id
-        AND place.retired_at IS NULL AND (
-        EXISTS (SELECT FROM catalog_membership_environments only_here
-                WHERE only_here.membership_id = held.membership_id
-                  AND only_here.environment_id = place.id)
-        OR NOT EXISTS (SELECT FROM catalog_membership_environments only_there
-                       WHERE only_there.membership_id = held.membership_id))""",
+    places="""catalog_environment target ON target.project_id = member_roles.project_id
+        AND target.retired_at IS NULL AND (
+        EXISTS (SELECT FROM catalog_membership_environments limited_to
+                WHERE limited_to.membership_id = member_roles.membership_id
+                  AND limited_to.environment_id = target.id)
+        OR NOT EXISTS (SELECT FROM catalog_membership_environments any_limit
+                       WHERE any_limit.membership_id = member_roles.membership_id))""",
     all_places="SELECT id FROM catalog_environment WHERE project_id = ANY(%(projects)s)",
     parameters=_parameters("environment", ENVIRONMENT_PERMISSIONS),
 )

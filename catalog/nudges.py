@@ -29,7 +29,7 @@ TIMER_TTL: Final = timedelta(minutes=1)
 log = structlog.get_logger(__name__)
 
 _breaker: Final = CircuitBreaker()
-_is_silent: ContextVar[bool] = ContextVar("nudges_are_silent", default=False)
+_is_silent: ContextVar[bool] = ContextVar("tasks_suppressed", default=False)
 
 
 @contextmanager

@@ -100,11 +100,11 @@ type_of_grant = {
 # ``objects.held_by(user, codename)`` for one object. Every action runs this check, and building and
 # planning the query would take longer than executing it.
 _HELD = """
-SELECT 1 FROM {table} held
-JOIN auth_permission verb ON verb.id = held.permission_id
-JOIN catalog_user account ON account.id = held.user_id AND account.is_active
-WHERE held.content_object_id = %s AND held.user_id = %s AND verb.codename = %s
-  AND (held.expires_at IS NULL OR held.expires_at > %s)
+SELECT 1 FROM {table} user_grant
+JOIN auth_permission perm ON perm.id = user_grant.permission_id
+JOIN catalog_user account ON account.id = user_grant.user_id AND account.is_active
+WHERE user_grant.content_object_id = %s AND user_grant.user_id = %s AND perm.codename = %s
+  AND (user_grant.expires_at IS NULL OR user_grant.expires_at > %s)
 LIMIT 1
 """
 _HELD_ON = {

@@ -39,19 +39,20 @@ class ProjectPermissions:
 
 PERMISSIONS_IN_PROJECT: Final = """json_build_object(
     'project', ARRAY(
-        SELECT verb.codename FROM catalog_projectuserobjectpermission held
-        JOIN auth_permission verb ON verb.id = held.permission_id
-        JOIN catalog_user account ON account.id = held.user_id AND account.is_active
-        WHERE held.content_object_id = p.id AND held.user_id = %(caller)s
-          AND (held.expires_at IS NULL OR held.expires_at > now())
+        SELECT perm.codename FROM catalog_projectuserobjectpermission user_grant
+        JOIN auth_permission perm ON perm.id = user_grant.permission_id
+        JOIN catalog_user account ON account.id = user_grant.user_id AND account.is_active
+        WHERE user_grant.content_object_id = p.id AND user_grant.user_id = %(caller)s
+          AND (user_grant.expires_at IS NULL OR user_grant.expires_at > now())
     ),
     'environments', ARRAY(
-        SELECT json_build_array(held.content_object_id, verb.codename)
-        FROM catalog_environmentuserobjectpermission held
-        JOIN catalog_environment place ON place.id = held.content_object_id AND place.project_id = p.id
-        JOIN auth_permission verb ON verb.id = held.permission_id
-        JOIN catalog_user account ON account.id = held.user_id AND account.is_active
-        WHERE held.user_id = %(caller)s AND (held.expires_at IS NULL OR held.expires_at > now())
+        SELECT json_build_array(user_grant.content_object_id, perm.codename)
+        FROM catalog_environmentuserobjectpermission user_grant
+        JOIN catalog_environment env ON env.id = user_grant.content_object_id AND env.project_id = p.id
+        JOIN auth_permission perm ON perm.id = user_grant.permission_id
+        JOIN catalog_user account ON account.id = user_grant.user_id AND account.is_active
+        WHERE user_grant.user_id = %(caller)s
+          AND (user_grant.expires_at IS NULL OR user_grant.expires_at > now())
     )
 )"""
 """SQL expression that ``parse_permissions`` reads. The query must alias the project table as ``p``."""
