@@ -1,7 +1,7 @@
-"""Remove what is older than its class allows, under an event of the log; what is held stays.
+"""Delete data at the end of its retention period, except data under a legal hold.
 
-The event is recorded in the transaction that removes the rows. Of files, the event comes first and the rows
-say what was pruned; the files go afterwards, and a worker that dies leaves the rest to the next run.
+The audit event is recorded in the transaction that deletes the rows. Files are marked in that
+transaction and deleted afterward, so the next run cleans up after a crashed worker.
 """
 
 from collections.abc import Mapping
@@ -24,17 +24,17 @@ from integrations.notifications.retention import prune_messages
 from releases.retention import prune_evidence
 
 AT_ONCE: Final = 5000
-"""Pieces that one transaction removes."""
+"""Items deleted per transaction."""
 
 MOST_BATCHES: Final = 200
-"""Transactions of one run; the next run goes on."""
+"""Transactions per run. The next run deletes the rest."""
 
 
 class Pruner(Protocol):
-    """Removes the oldest pieces of a class that are not held, in the transaction of the event."""
+    """Deletes the oldest items of a retention class that are not under a legal hold."""
 
-    def __call__(self, kept: RetentionClass, before: datetime, most: int, /) -> Pruned:
-        """Remove at most so many."""
+    def __call__(self, retention: RetentionClass, before: datetime, limit: int, /) -> Pruned:
+        """Delete at most ``limit`` items older than ``before``, in the caller's transaction."""
 
 
 _PRUNERS: Final[Mapping[str, Pruner]] = {
@@ -42,22 +42,22 @@ _PRUNERS: Final[Mapping[str, Pruner]] = {
     "evidence": prune_evidence,
     "messages": prune_messages,
 }
-"""By class; the others are private values beside the log."""
+"""Pruners by retention class. All other classes are private fields of audit events."""
 
 
 def prune_everything() -> int:
-    """Remove what is over in every class; return how many pieces that was."""
-    return sum(prune(kept) for kept in retention_classes() if kept.days is not None)
+    """Prune all retention classes and return the number of items deleted."""
+    return sum(prune(retention) for retention in retention_classes() if retention.days is not None)
 
 
-def prune(kept: RetentionClass) -> int:
-    """Remove what is over in a class, batch by batch, each with its event."""
-    if kept.days is None:
+def prune(retention: RetentionClass) -> int:
+    """Prune one retention class in batches, recording an event for each batch."""
+    if retention.days is None:
         return 0
-    before = timezone.now() - timedelta(days=kept.days)
+    before = timezone.now() - timedelta(days=retention.days)
     total = 0
     for _ in range(MOST_BATCHES):
-        number = _prune_batch(kept, before)
+        number = _prune_batch(retention, before)
         total += number
         if number < AT_ONCE:
             break
@@ -66,7 +66,7 @@ def prune(kept: RetentionClass) -> int:
 
 @transaction.atomic(durable=True)
 def _prune_batch(kept: RetentionClass, before: datetime) -> int:
-    # One at a time, so that nothing is told of twice; and no hold is placed meanwhile.
+    # The exclusive lock prevents duplicate events and blocks new legal holds meanwhile.
     keep_holds_as_they_are(alone=True)
     pruned = _PRUNERS.get(kept.name, prune_fields)(kept, before, AT_ONCE)
     if pruned.number:

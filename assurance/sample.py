@@ -1,4 +1,4 @@
-"""One line of ``/metrics``."""
+"""A Prometheus sample for ``/metrics``."""
 
 from typing import NamedTuple
 

@@ -1,4 +1,4 @@
-"""Pages of the app."""
+"""Page routes of the assurance app."""
 
 from django.urls import URLPattern, URLResolver, path, register_converter
 

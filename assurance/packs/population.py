@@ -9,9 +9,10 @@ from dataclasses import dataclass, field
 from typing import Final
 
 PARAMETERS: Final = ("project", "projects", "environment", "numbers", "since", "until", "size")
-"""The SQL parameters: project slug, the same as text[], environment name, change numbers as bigint[], the period, and the checkpoint size.
+"""The SQL parameters that lists can use.
 
-All but the size can be NULL.
+They are the project slug, the same as text[], the environment name, change numbers as bigint[], the
+period, and the checkpoint size. All but the size can be NULL.
 """
 
 

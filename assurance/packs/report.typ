@@ -22,7 +22,7 @@
 #let rows(columns, header, body) = table(
   columns: columns, stroke: (x, y) => (bottom: 0.4pt + luma(190)), inset: (x: 4pt, y: 4.5pt),
   fill: (_, y) => if y == 0 { grey },
-  table.header(..header.map(each => strong(each))),
+  table.header(..header.map(label => strong(label))),
   ..body.flatten(),
 )
 #let facts(pairs) = table(
@@ -38,26 +38,26 @@
 #facts(data.facts)
 
 #if data.control != none [
-  = The control
+  = Control
   *#data.control.title* #linebreak()
   #data.control.asks
 
-  #rows((1fr, auto, auto, auto), ("Rule", "Counted", "Cases", "Exceptions"), data.control.checks)
-  #if data.control.left_to != "" [ Not shown by Gatehouse: #data.control.left_to ]
+  #rows((1fr, auto, auto, auto), ("Check", "Record type", "Cases", "Exceptions"), data.control.checks)
+  #if data.control.left_to != "" [ Not covered by Gatehouse: #data.control.left_to ]
 
-  Each case of each rule is in `population/check-….csv`. Whether the control is effective is for an auditor to say.
+  The checked records are in `population/check-….csv`. An auditor must determine whether the control is effective.
 ]
 
-= What was counted twice
+= Reconciliation
 #if data.exceptions == 0 [
-  All #data.compared.len() comparisons of the portal's tables with its audit log agree.
+  All #data.compared.len() comparisons between the Gatehouse database and its audit log match.
 ] else [
-  *#data.exceptions of #data.compared.len() comparisons do not agree.*
+  *#data.exceptions of #data.compared.len() comparisons do not match.*
 ]
-#rows((1fr, auto, auto, auto), ("Comparison", "Expected", "Found", "Result"), data.compared)
+#rows((1fr, auto, auto, auto), ("Comparison", "Expected", "Actual", "Result"), data.compared)
 
-= What is in this pack
-#rows((auto, 1fr, auto), ("File", "What", "Rows"), data.files)
+= Contents
+#rows((auto, 1fr, auto), ("File", "Description", "Rows"), data.files)
 
 = Samples
 #data.samples_sentence
@@ -65,16 +65,16 @@
   == #sample.title
   #facts(sample.facts)
   #if sample.signatures.len() > 0 {
-    rows((auto, auto, auto, 1fr), ("Signed by", "When (UTC)", "Meaning", "Roles and words"), sample.signatures)
-  } else [ Nobody signed. ]
+    rows((auto, auto, auto, 1fr), ("Approver", "Time (UTC)", "Meaning", "Roles and comment"), sample.signatures)
+  } else [ No approvals. ]
 ]
 
-= How to verify it
+= Verification
 #for step in data.steps [
   + #step.at(0)
     #if step.at(1) != "" { block(fill: grey, inset: 6pt, width: 100%, raw(step.at(1))) }
 ]
 
-= What it does not show
+= Limitations
 #for limit in data.limits [- #limit
 ]

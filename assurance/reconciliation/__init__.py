@@ -1,4 +1,4 @@
-"""What tables and log say, compared: each file names the rows of one app and the events they left."""
+"""Reconcile the database tables with the audit log. Each module covers one app."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -24,9 +24,9 @@ COMPARISONS: Final[Sequence[Reconciliation]] = (
 
 
 def reconcile() -> list[Reconciled]:
-    """Return the reconciliation table.
+    """Run all comparisons and return their results.
 
     Raises:
-        DatabaseError: the database does not answer.
+        DatabaseError: The database is unavailable.
     """
-    return [each.compare() for each in COMPARISONS]
+    return [comparison.compare() for comparison in COMPARISONS]

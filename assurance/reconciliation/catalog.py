@@ -1,4 +1,4 @@
-"""Rows of the catalog and the events that each of them left."""
+"""Reconcile catalog tables with their audit events."""
 
 from collections.abc import Sequence
 from typing import Any, Final
@@ -30,12 +30,12 @@ NOT EXISTS (SELECT FROM audit_event x WHERE x.type = '{PrivacyEvent.ERASED}'
     AND x.facts #>> '{{data,subject_id}}' = e.facts #>> '{{object,id}}')
 """
 _OF_THE_PORTAL: Final = ", ".join(
-    "'{}'".format(each.value.partition(".")[2]) for each in PortalPermission
+    "'{}'".format(permission.value.partition(".")[2]) for permission in PortalPermission
 )
 
 
 def in_stream(rows: QuerySet[Any, Any], prefix: str, key: str = "pk") -> QuerySet[Any, Any]:
-    """Return the streams of the rows' events: a prefix and a column."""
+    """Return each row's audit stream name, built from a prefix and a column."""
     stream = Concat(Value(f"{prefix}/"), Cast(key, CharField()), output_field=CharField())
     return rows.values_list(stream)
 
@@ -72,7 +72,7 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
         [CatalogEvent.CONFIG_CHANGE_APPROVED],
     ),
     Population(
-        "Accounts of people",
+        "User accounts",
         lambda: in_stream(User.objects.filter(kind=UserKind.PERSON), "account", "pseudonym"),
         [CatalogEvent.PERSON_CREATED],
     ),
@@ -81,11 +81,11 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
         lambda: in_stream(ServiceAccount.objects.all(), "project", "project_id"),
         [CatalogEvent.SERVICE_ACCOUNT_CREATED],
     ),
-    # Who holds these reads or administers everything, and a count would not see them change hands.
+    # These privileges are instance-wide, so compare the holders. A count would miss a swap.
     Agreement(
         "Superusers",
-        # The portal itself may do what a superuser may, and nobody else is of its kind; a service account
-        # that became a person may sign.
+        # Also catch extra system accounts, which have superuser rights, and service accounts
+        # converted to users, which could approve.
         in_table="""SELECT pseudonym, CASE WHEN is_superuser THEN 'superuser' ELSE kind END FROM catalog_user
             WHERE is_superuser OR (kind = 'system' AND username <> 'gatehouse') OR (kind <> 'service'
                 AND EXISTS (SELECT FROM catalog_serviceaccount s WHERE s.user_id = catalog_user.id))""",
@@ -94,7 +94,7 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
                 AND {_NOT_ERASED}""",
     ),
     Agreement(
-        "Portal permissions",
+        "Global permissions",
         in_table=f"""SELECT u.pseudonym, string_agg(p.codename, ' ' ORDER BY p.codename COLLATE "C")
             FROM catalog_user u JOIN (
                 SELECT user_id, permission_id FROM catalog_user_user_permissions
@@ -114,21 +114,21 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
     *RIGHTS,
     Population("Teams", lambda: in_stream(Team.objects.all(), "team"), [CatalogEvent.TEAM_CREATED]),
     Population(
-        "Roles of one's own",
+        "Custom roles",
         lambda: in_stream(Role.objects.filter(built_in=False), "role"),
         [CatalogEvent.ROLE_CREATED],
     ),
     Population(
         "Memberships",
         lambda: in_stream(Membership.objects.all(), "project", "project_id"),
-        # Whoever creates a project is its first administrator, without a further event.
+        # A project's creator becomes its first administrator without a separate event.
         [CatalogEvent.MEMBERSHIP_GIVEN, CatalogEvent.PROJECT_CREATED],
         where=(
             f"type <> '{CatalogEvent.PROJECT_CREATED}' OR facts #>> '{{data,first_role}}' IS NOT NULL"
         ),
     ),
     Population(
-        "Memberships that ended",
+        "Ended memberships",
         lambda: in_stream(Membership.objects.exclude(ended_at=None), "project", "project_id"),
         [CatalogEvent.MEMBERSHIP_ENDED, CatalogEvent.MEMBERSHIP_EXPIRED],
     ),

@@ -1,7 +1,7 @@
-"""Compare what the tables hold with what the log says, stream by stream.
+"""Comparisons between database tables and the audit log, stream by stream.
 
-Each app names its populations: rows of a table, each of which must have left an event of a kind in a
-stream. A row without its event was written past the portal, an event without its row was deleted past it.
+Every row must have a matching event. A row without an event was inserted outside Gatehouse, and an
+event without a row means that the row was deleted outside Gatehouse.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -19,13 +19,13 @@ _SHOWN: Final = 5
 
 @dataclass(frozen=True)
 class Population:
-    """Rows and the events that they must have left.
+    """Compares row counts with event counts in each stream.
 
     Attributes:
-        name: what is counted, in the plural, such as ``Approvals``.
-        rows: returns a queryset of one column: the stream of each row's event.
-        events: the types of events of which each row left one.
-        where: which of these events count, in SQL over ``audit_event``.
+        name: A plural label, such as ``Approvals``.
+        rows: Returns a one-column queryset with each row's stream.
+        events: The event types. Each row must have exactly one such event.
+        where: An additional SQL condition on ``audit_event``.
     """
 
     name: str
@@ -34,49 +34,54 @@ class Population:
     where: str = "true"
 
     def compare(self) -> "Reconciled":
-        """Compare the two sides, in one statement."""
+        """Compare both sides in a single query."""
         rows, parameters = self.rows().order_by().query.sql_with_params()
         with connection.cursor() as cursor:
-            statement = _COMPARE.format(rows=rows, where=self.where, shown=_SHOWN, entries=_ENTRIES)
-            cursor.execute(statement, [*parameters, list(self.events)])
+            sql = _COMPARE.format(rows=rows, where=self.where, shown=_SHOWN, entries=_ENTRIES)
+            cursor.execute(sql, [*parameters, list(self.events)])
             in_table, in_log, differing = cursor.fetchone()
         return Reconciled(self.name, in_table, in_log, tuple(differing or ()))
 
 
 @dataclass(frozen=True)
 class Reconciled:
-    """One line of the reconciliation table."""
+    """The result of one comparison."""
 
     name: str
     rows: int
     events: int
     differing: tuple[str, ...]
-    """Sentences about the first streams in which the two differ."""
+    """Descriptions of the first few mismatches."""
 
     @property
     def ok(self) -> bool:
-        """Whether every row has its event and every event its row."""
+        """Whether the rows and events match."""
         return self.rows == self.events and not self.differing
 
     @property
     def sentence(self) -> str:
-        """What was found."""
+        """A description of the result."""
         return self.as_finding().sentence
 
     def as_finding(self) -> Finding:
-        """Return it as the doctor tells of things."""
-        complaints = []
+        """Return the result in the format of the ``doctor`` command."""
+        errors = []
         if not self.ok:
-            complaints = [
-                f"{self.name}: the tables hold {self.rows}, and the log says {self.events}.",
+            errors = [
+                f"{self.name}: {self.rows} in the database, but {self.events} in the audit log.",
                 *self.differing,
             ]
-        return judge(self.name, complaints, good=f"{self.name}: {self.rows} on both sides.")
+        return judge(
+            self.name,
+            errors,
+            good=f"{self.name}: {self.rows} in both the database and the audit log.",
+        )
 
 
-# One statement sees one state, also while others write. What came back from the published files after a
-# restore, in one transaction with the event that says so, has no rows: these the backup did not hold. Only
-# the owner of the schema recovers: who else says so excuses nothing.
+# A single query sees a consistent state despite concurrent writes. Events recovered from the
+# published log after a restore have no rows, because the backup predates them, so they are
+# excluded. They share a transaction with the recovery event, which counts only if the schema owner
+# wrote it.
 _ENTRIES: Final = f"""
 recovered AS (
     SELECT e.id, e.xid FROM audit_event e JOIN pg_roles u ON u.rolname = e.db_user
@@ -107,12 +112,12 @@ FROM both_sides
 
 @dataclass(frozen=True)
 class Precedence:
-    """An event before which another one must stand in the same stream.
+    """Checks that an event is preceded by another event in the same stream.
 
     Attributes:
-        name: what is looked for, in the plural, such as ``Deployments without an approval``.
-        event: the type of the later event.
-        needs: the type of the earlier one.
+        name: A plural label for the events that pass.
+        event: The type of the later event.
+        needs: The type of the earlier event.
     """
 
     name: str
@@ -120,12 +125,12 @@ class Precedence:
     needs: str
 
     def compare(self) -> Reconciled:
-        """Count the later events on one side, and those with their earlier one on the other."""
+        """Compare the number of later events with the number that have the earlier event."""
         with connection.cursor() as cursor:
             cursor.execute(_PRECEDED, {"event": self.event, "needs": self.needs})
-            found, preceded, without = cursor.fetchone()
-        sentences = (f"{one} has none." for one in without or ())
-        return Reconciled(self.name, found, preceded, tuple(sentences))
+            total, preceded, failing = cursor.fetchone()
+        messages = (f"{case} lacks the required earlier event." for case in failing or ())
+        return Reconciled(self.name, total, preceded, tuple(messages))
 
 
 _PRECEDED: Final = """
@@ -145,22 +150,24 @@ FROM later
 
 @dataclass(frozen=True)
 class Kept:
-    """A rule (``assurance.rules``) that the portal lets nobody break: whoever did wrote past it.
+    """Checks a rule from ``assurance.rules``, which only a write outside Gatehouse can break.
 
     Attributes:
-        name: the cases in which it holds, in the plural.
-        cases: SQL of two columns, what each case is called and whether the rule holds.
+        name: A plural label for the cases that pass.
+        cases: SQL that returns each case's label and whether it passes.
     """
 
     name: str
     cases: str
 
     def compare(self) -> Reconciled:
-        """Count the cases on one side, and those in which it holds on the other."""
+        """Compare the number of cases with the number that pass."""
         with connection.cursor() as cursor:
             cursor.execute(_KEPT.format(cases=self.cases, shown=_SHOWN))
-            found, kept, without = cursor.fetchone()
-        return Reconciled(self.name, found, kept, tuple(f"Not so: {one}." for one in without or ()))
+            total, passing, failing = cursor.fetchone()
+        return Reconciled(
+            self.name, total, passing, tuple(f"Violation: {case}." for case in failing or ())
+        )
 
 
 _KEPT: Final = """
@@ -172,13 +179,13 @@ FROM ({cases}) AS cases (what, holds)
 
 @dataclass(frozen=True)
 class Sequel:
-    """An event after which something else must come in the same stream, unless it may still come.
+    """Checks that an event is followed by another in the same stream, unless that is pending.
 
     Attributes:
-        name: what is looked for, in the plural.
-        event: the type of the earlier event; the newest of a stream counts.
-        then: the types of the later ones, of which one is enough.
-        unless: SQL for the streams in which it may still come.
+        name: A plural label for the events that pass.
+        event: The type of the earlier event. Only the latest one in each stream counts.
+        then: The acceptable follow-up event types.
+        unless: SQL for the streams in which the follow-up can still occur.
     """
 
     name: str
@@ -187,13 +194,13 @@ class Sequel:
     unless: str
 
     def compare(self) -> Reconciled:
-        """Count the earlier events on one side, and those with what came of them on the other."""
-        statement = _FOLLOWED.format(entries=_ENTRIES, unless=self.unless, shown=_SHOWN)
+        """Compare the number of earlier events with the number that have a follow-up."""
+        sql = _FOLLOWED.format(entries=_ENTRIES, unless=self.unless, shown=_SHOWN)
         with connection.cursor() as cursor:
-            cursor.execute(statement, {"event": self.event, "then": [*map(str, self.then)]})
-            found, followed, without = cursor.fetchone()
-        sentences = (f"Nothing came of {one}." for one in without or ())
-        return Reconciled(self.name, found, followed, tuple(sentences))
+            cursor.execute(sql, {"event": self.event, "then": [*map(str, self.then)]})
+            total, followed, failing = cursor.fetchone()
+        messages = (f"{case} has no follow-up event." for case in failing or ())
+        return Reconciled(self.name, total, followed, tuple(messages))
 
 
 _FOLLOWED: Final = """
@@ -214,14 +221,14 @@ FROM judged
 
 @dataclass(frozen=True)
 class Agreement:
-    """What stands in a table and what the log says of the same things, where one event tells of several.
+    """Compares values in a table with values derived from the audit log.
 
     Attributes:
-        name: what is compared, in the plural.
-        in_table: SQL for two columns of text, what it is and how it stands in the tables; each thing once.
-        in_log: the same out of the log, whose events are called ``entries`` there.
-        parameters: of both, by name.
-        by: what tells the second side, where it is not the log.
+        name: A plural label.
+        in_table: SQL that returns a unique key and a value, both as text.
+        in_log: The same from the log, whose events are available as ``entries``.
+        parameters: Named parameters for both queries.
+        by: Describes the second source in messages.
     """
 
     name: str
@@ -231,24 +238,26 @@ class Agreement:
     by: str = "in the log"
 
     def compare(self) -> Reconciled:
-        """Compare the two sides, in one statement."""
-        statement = _AGREED.format(
+        """Compare both sides in a single query."""
+        sql = _AGREED.format(
             entries=_ENTRIES, in_table=self.in_table, in_log=self.in_log, by=self.by, shown=_SHOWN
         )
         with connection.cursor() as cursor:
-            cursor.execute(statement, self.parameters or None)
+            cursor.execute(sql, self.parameters or None)
             in_table, in_log, differing = cursor.fetchone()
         return Reconciled(self.name, in_table, in_log, tuple(differing or ()))
 
 
 LISTED_IN: Final = "jsonb_array_elements_text(jsonb_path_query_array({}, '$[*]'))"
-"""SQL for the texts of a list in an event. Whoever records past the portal may write something else in its
-place, which is taken for a list of one: it must not stop the comparison."""
+"""SQL that expands a JSON list in an event.
+
+A malformed value is treated as a one-item list, so that it cannot break the comparison.
+"""
 
 _AGREED: Final = """
 WITH {entries}, held (what, stands) AS ({in_table}), told (what, stands) AS ({in_log})
 SELECT count(h.what), count(t.what), (array_agg(
-    coalesce(what, 'What has no name') || ': ' || coalesce(h.stands, 'nothing') || ' in the tables and '
+    coalesce(what, '(unnamed)') || ': ' || coalesce(h.stands, 'nothing') || ' in the tables and '
         || coalesce(t.stands, 'nothing') || ' {by}.' ORDER BY what)
     FILTER (WHERE h.stands IS DISTINCT FROM t.stands))[1:{shown}]
 FROM held h FULL JOIN told t USING (what)

@@ -1,4 +1,4 @@
-"""Deployments and the events that each of them left."""
+"""Reconcile deployments with their audit events."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -11,10 +11,10 @@ from deployments.models import Cluster, Deployment, DeploymentState
 from releases.audit_events import ReleaseEvent
 from releases.states import OPEN
 
-# A sweep ends what has run out within minutes: what is open a day later, nobody saw to.
+# Expired requests are closed within minutes, so one that is still open a day later is an error.
 _MAY_STILL_BE_DEPLOYED: Final = f"""
 SELECT 'change-request/' || number FROM releases_changerequest
-WHERE state IN ({", ".join(f"'{each}'" for each in sorted(OPEN))})
+WHERE state IN ({", ".join(f"'{state}'" for state in sorted(OPEN))})
     AND coalesce(expires_at, 'infinity') > clock_timestamp() - interval '1 day'
 """
 
@@ -30,7 +30,7 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
         [DeploymentEvent.STARTED],
     ),
     Population(
-        "Deployments that ended",
+        "Finished deployments",
         lambda: in_stream(
             Deployment.objects.filter(
                 state__in=[
@@ -44,14 +44,14 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
         ),
         [DeploymentEvent.SUCCEEDED, DeploymentEvent.FAILED, DeploymentEvent.ERRORED],
     ),
-    Kept("Deployments with every approval before them", approved_first.CASES),
+    Kept("Deployments approved before they started", approved_first.CASES),
     Precedence(
-        "Carried-out requests with a deployment before that",
+        "Deployed change requests that have a deployment",
         event=ReleaseEvent.DEPLOYED,
         needs=DeploymentEvent.STARTED,
     ),
     Sequel(
-        "Approved requests that were carried out, ended otherwise, or may still be",
+        "Approved change requests that were deployed, were closed or are still open",
         event=ReleaseEvent.ALL_RULES_MET,
         then=[
             DeploymentEvent.STARTED,

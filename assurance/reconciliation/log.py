@@ -1,4 +1,4 @@
-"""The log's own rows and the events that they left: an alarm is not lifted in silence."""
+"""Reconcile log verifications and alerts with their audit events."""
 
 from collections.abc import Sequence
 from typing import Any, Final
@@ -12,23 +12,23 @@ from audit.the_log import TheLog
 
 
 def in_own_stream(rows: QuerySet[Any, Any]) -> QuerySet[Any, Any]:
-    """Return the log's own stream for each of the rows."""
+    """Return the audit log's own stream name for each row."""
     return rows.values_list(Value(TheLog().audit_stream, output_field=CharField()))
 
 
 POPULATIONS: Final[Sequence[Reconciliation]] = [
     Population(
-        "Verifications of the log",
+        "Audit log verifications",
         lambda: in_own_stream(VerificationRun.objects.all()),
         [AuditEvent.VERIFIED, AuditEvent.VERIFICATION_FAILED],
     ),
     Population(
-        "Alarms about the log",
+        "Audit log alerts",
         lambda: in_own_stream(Alarm.objects.all()),
         [AuditEvent.ALARM_RAISED],
     ),
     Population(
-        "Lifted alarms about the log",
+        "Resolved audit log alerts",
         lambda: in_own_stream(Alarm.objects.exclude(lifted_at=None)),
         [AuditEvent.ALARM_LIFTED],
     ),

@@ -1,4 +1,4 @@
-"""Rows of models and the events that each of them left."""
+"""Reconcile model registry tables with their audit events."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -33,24 +33,24 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
         [ModelEvent.VERSION_TAKEN_IN],
     ),
     Population(
-        "Findings about models",
+        "Model findings",
         lambda: in_stream(Finding.objects.of_models(), "model", "model_id"),
         [ModelEvent.FOUND],
     ),
     Population(
-        "Settled findings about models",
+        "Resolved model findings",
         lambda: in_stream(
             Finding.objects.of_models().filter(state=FindingState.SETTLED), "model", "model_id"
         ),
         [ModelEvent.FINDING_SETTLED],
     ),
     Population(
-        "What trains models again",
+        "Retraining triggers",
         lambda: in_stream(RetrainingTrigger.objects.all(), "retraining-trigger"),
         [RetrainingEvent.TRIGGER_CREATED],
     ),
     Population(
-        "Requests to train a model again",
+        "Retraining requests",
         lambda: in_stream(RetrainingRequest.objects.all(), "retraining-request"),
         [RetrainingEvent.REQUESTED, RetrainingEvent.REQUESTED_EARLY],
     ),

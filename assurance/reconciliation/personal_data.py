@@ -1,4 +1,4 @@
-"""Holds, erasures and prunings, and the events that each of them left: nothing of it goes in silence."""
+"""Reconcile legal holds, erasures and retention runs with their audit events."""
 
 from collections.abc import Sequence
 from typing import Any, Final
@@ -33,19 +33,19 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
         [PrivacyEvent.HOLD_PLACED],
     ),
     Population(
-        "Lifted legal holds",
+        "Released legal holds",
         lambda: _in_stream(LegalHold.objects.exclude(lifted_at=None), "legal-hold"),
         [PrivacyEvent.HOLD_LIFTED],
     ),
     Population(
         "Erasures",
         lambda: _in_stream(Erasure.objects.all(), "erasure"),
-        # What a restore brought back is erased again, whether or not somebody asks just then.
+        # Data brought back by a restore is erased again, with or without a request.
         [PrivacyEvent.ERASURE_REQUESTED, PrivacyEvent.ERASURE_RENEWED],
         where=_NOT_ASKED_FOR_BEFORE,
     ),
     Population(
-        "Erasures that a second person confirmed",
+        "Erasures confirmed by a second user",
         lambda: _in_stream(
             Erasure.objects.filter(renewed=False).exclude(confirmed_at=None), "erasure"
         ),
@@ -58,7 +58,7 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
         [PrivacyEvent.ERASURE_WITHDRAWN],
     ),
     Population(
-        "Erasures that were carried out",
+        "Completed erasures",
         lambda: _in_stream(
             Erasure.objects.filter(state__in=[ErasureState.ERASED, ErasureState.PROVEN]), "erasure"
         ),
@@ -69,23 +69,24 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
         lambda: _in_stream(Erasure.objects.filter(state=ErasureState.PROVEN), "erasure"),
         [PrivacyEvent.ERASURE_PROVEN],
     ),
-    # Workers may destroy a key, and with it every name that it opens: only an erasure may be the reason.
+    # Workers can destroy a user's key, which makes their data unreadable. Only an erasure justifies
+    # that.
     Agreement(
-        "Destroyed keys of people",
+        "Destroyed user keys",
         in_table="SELECT subject, 'destroyed' FROM audit_subjectkey WHERE destroyed_at IS NOT NULL",
         in_log=f"""SELECT DISTINCT facts #>> '{{data,subject_id}}', 'destroyed' FROM audit_event
             WHERE type = '{PrivacyEvent.ERASED}'""",
     ),
     Population(
-        "Prunings of what was over",
+        "Retention runs",
         lambda: in_own_stream(Pruning.objects.all()),
         [PrivacyEvent.PRUNED],
     ),
     Agreement(
-        "Periods of retention that were set here",
-        in_table="SELECT name, coalesce(days::text, 'without end') FROM audit_retentionperiod",
+        "Custom retention periods",
+        in_table="SELECT name, coalesce(days::text, 'unlimited') FROM audit_retentionperiod",
         in_log=f"""SELECT DISTINCT ON (facts #>> '{{data,name}}') facts #>> '{{data,name}}',
-                coalesce(facts #>> '{{data,days}}', 'without end')
+                coalesce(facts #>> '{{data,days}}', 'unlimited')
             FROM entries WHERE type = '{PrivacyEvent.RETENTION_CHANGED}'
             ORDER BY 1, id DESC""",
     ),

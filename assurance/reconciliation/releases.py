@@ -1,4 +1,4 @@
-"""Rows of releases and the events that each of them left."""
+"""Reconcile release, policy and approval tables with their audit events."""
 
 from collections.abc import Sequence
 from typing import Any, Final
@@ -38,7 +38,7 @@ from releases.models import (
 
 
 def _evidence() -> QuerySet[Any, Any]:
-    """Evidence is told of in the stream of what it is about."""
+    """Return the stream of each evidence row: that of its artifact version or release."""
     artifact = Concat(Value("artifact-version/"), Cast("artifact_version_id", CharField()))
     release = Concat(Value("release/"), Cast("release_id", CharField()))
     stream = Case(
@@ -56,9 +56,9 @@ def _signed(decision: ApprovalDecision) -> QuerySet[Any, Any]:
 
 POPULATIONS: Final[Sequence[Reconciliation]] = [
     Population("Evidence", _evidence, [ReleaseEvent.EVIDENCE_ADDED]),
-    # Their bytes are gone: only a pruning may be the reason.
+    # Only a retention run may delete evidence files.
     Agreement(
-        "Reports whose time was over",
+        "Evidence files deleted by retention",
         in_table="""SELECT sha256, count(*)::text FROM releases_evidence
             WHERE pruned_at IS NOT NULL GROUP BY 1""",
         in_log=f"""SELECT sha256, count(*)::text FROM entries,
@@ -66,9 +66,9 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
             WHERE type = '{PrivacyEvent.PRUNED}' AND facts #>> '{{data,name}}' = 'evidence'
             GROUP BY 1""",
     ),
-    Population("Bars", lambda: in_stream(Bar.objects.all(), "bar"), [ReleaseEvent.BARRED]),
+    Population("Quarantines", lambda: in_stream(Bar.objects.all(), "bar"), [ReleaseEvent.BARRED]),
     Population(
-        "Lifted bars",
+        "Removed quarantines",
         lambda: in_stream(Bar.objects.exclude(lifted_at=None), "bar"),
         [ReleaseEvent.BAR_LIFTED],
     ),
@@ -78,7 +78,7 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
         [ReleaseEvent.GATE_WAIVED],
     ),
     Population(
-        "Waivers that were ended",
+        "Ended waivers",
         lambda: in_stream(
             Waiver.objects.exclude(ended_at=None), "change-request", "change_request_id"
         ),
@@ -90,12 +90,12 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
         [ReleaseEvent.COMMENTED, ReleaseEvent.ASKED, ReleaseEvent.CHANGES_ASKED],
     ),
     Population(
-        "Reviews of emergency changes",
+        "Emergency change reviews",
         lambda: in_stream(Review.objects.all(), "change-request", "change_request_id"),
         [ReleaseEvent.REVIEW_OPENED],
     ),
     Population(
-        "Emergency changes that were reviewed",
+        "Completed emergency change reviews",
         lambda: in_stream(
             Review.objects.exclude(reviewed_at=None), "change-request", "change_request_id"
         ),
@@ -107,12 +107,12 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
         [ReleaseEvent.SIGNER_TRUSTED],
     ),
     Population(
-        "Signers who are trusted no more",
+        "Removed trusted signers",
         lambda: in_stream(TrustedSigner.objects.exclude(removed_at=None), "trusted-signer"),
         [ReleaseEvent.SIGNER_NO_LONGER_TRUSTED],
     ),
     Population(
-        "Kinds of evidence made on a page",
+        "Custom evidence kinds",
         lambda: in_stream(CustomKind.objects.all(), "evidence-kind"),
         [ReleaseEvent.KIND_SAVED],
     ),
@@ -122,22 +122,22 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
         [ReleaseEvent.PERIOD_SET],
     ),
     Population(
-        "Freezes and change windows that were lifted",
+        "Removed freezes and change windows",
         lambda: in_stream(Period.objects.exclude(lifted_at=None), "period"),
         [ReleaseEvent.PERIOD_LIFTED],
     ),
     Population(
-        "Locks of environments",
+        "Environment locks",
         lambda: in_stream(Lock.objects.all(), "environment", "environment_id"),
         [ReleaseEvent.LOCKED],
     ),
     Population(
-        "Locks that somebody took away",
+        "Manually removed locks",
         lambda: in_stream(Lock.objects.exclude(unlocked_by=None), "environment", "environment_id"),
         [ReleaseEvent.UNLOCKED],
     ),
     Population(
-        "Requests that were let through the calendar",
+        "Freeze overrides",
         lambda: in_stream(Override.objects.all(), "change-request", "change_request_id"),
         [ReleaseEvent.OVERRIDDEN],
     ),
@@ -147,12 +147,12 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
         [ReleaseEvent.POLICY_CREATED],
     ),
     Population(
-        "Published versions of policies",
+        "Published policy versions",
         lambda: in_stream(PolicyVersion.objects.exclude(published_at=None), "policy", "policy_id"),
         [ReleaseEvent.POLICY_PUBLISHED],
     ),
     Population(
-        "Policies put in force",
+        "Policy activations",
         lambda: in_stream(PolicyActivation.objects.all(), "environment", "environment_id"),
         [ReleaseEvent.POLICY_ACTIVATED],
     ),
@@ -167,14 +167,14 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
         [ReleaseEvent.BASELINE_REMOVED],
     ),
     Population(
-        "Revisions of model cards",
+        "Model card revisions",
         lambda: in_stream(
             CardRevision.objects.all(), "artifact-version", "card__artifact_version_id"
         ),
         [ReleaseEvent.CARD_SAVED],
     ),
     Population(
-        "Reviews of model cards",
+        "Model card reviews",
         lambda: in_stream(
             CardReview.objects.all(), "artifact-version", "revision__card__artifact_version_id"
         ),
@@ -199,10 +199,10 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
         [ReleaseEvent.SUBMITTED],
     ),
     Population("Approvals", lambda: _signed(ApprovalDecision.APPROVED), [ReleaseEvent.APPROVED]),
-    Kept("Approvals by others than who asked or sealed", own_change.CASES),
+    Kept("Approvals independent of the requester and release creator", own_change.CASES),
     Population("Rejections", lambda: _signed(ApprovalDecision.REJECTED), [ReleaseEvent.REJECTED]),
     Population(
-        "Change requests that were carried out",
+        "Deployed change requests",
         lambda: in_stream(ChangeRequest.objects.exclude(deployed_at=None), "change-request"),
         [ReleaseEvent.DEPLOYED],
     ),

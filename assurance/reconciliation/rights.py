@@ -1,8 +1,8 @@
-"""Who may do what, in the tables and in the log; read by ``assurance.reconciliation.catalog`` only.
+"""Reconcile permissions with their audit events.
 
-A right is written in four places: the role that somebody has somewhere, the verbs of that role, the members
-of a team, and guardian's rows, which follow from these and are what every check reads. Each is compared, so
-that a right that was given or taken past the portal is found wherever it was written.
+Access is stored in four places: memberships, role permissions, team members, and the derived
+django-guardian rows that permission checks read. All four are compared, so that a change made
+outside Gatehouse is detected wherever it was written.
 """
 
 from typing import Final
@@ -31,7 +31,7 @@ SELECT whose, string_agg({_IN_WORDS}, ', ' ORDER BY {_IN_WORDS} COLLATE "C") FRO
     WHERE m.ended_at IS NULL
 ) AS live GROUP BY whose
 """
-# Whoever creates a project gets its first role without a further event, and so without a membership's number.
+# A project's creator gets its first role without a separate event, so the log has no membership ID.
 _MEMBERSHIPS_TOLD: Final = f"""
 WITH said AS (
     SELECT type, project, facts -> 'data' AS data, facts #>> '{{data,membership}}' AS number,
@@ -118,21 +118,21 @@ _ENVIRONMENT: Final = """catalog_environment e ON e.id = g.content_object_id
 
 
 def _permissions(title: str, grants: Grants, name: str, places: str) -> Agreement:
-    """Return the comparison of guardian's rows with what they follow from."""
+    """Return a check that compares django-guardian's rows with the memberships."""
     return Agreement(
         title,
         in_table=_GRANTS.format(source=grants.table, name=name, places=places),
         in_log=grants.derived + _GRANTS.format(source="wanted", name=name, places=places),
         parameters=grants.parameters,
-        by="by the memberships",
+        by="according to the memberships",
     )
 
 
 RIGHTS: Final = [
-    Agreement("Roles that somebody has in a project", _MEMBERSHIPS_HELD, _MEMBERSHIPS_TOLD),
-    Agreement("Members of teams", _TEAMS_HELD, _TEAMS_TOLD),
+    Agreement("Project role assignments", _MEMBERSHIPS_HELD, _MEMBERSHIPS_TOLD),
+    Agreement("Team members", _TEAMS_HELD, _TEAMS_TOLD),
     Agreement(
-        "Verbs of roles",
+        "Role permissions",
         _ROLES_HELD,
         _ROLES_TOLD,
         parameters={
@@ -140,12 +140,12 @@ RIGHTS: Final = [
                 {role.slug: role.permissions for role in BUILT_IN_ROLES}
             ).decode()
         },
-        by="in the log, or as this version brings it",
+        by="in the log or the built-in role definitions",
     ),
     Agreement("Deactivated accounts", _DEACTIVATED_HELD, _DEACTIVATED_TOLD),
-    _permissions("Permissions on projects", ON_PROJECTS, "c.slug", _PROJECT),
+    _permissions("Project permissions", ON_PROJECTS, "c.slug", _PROJECT),
     _permissions(
-        "Permissions on environments",
+        "Environment permissions",
         ON_ENVIRONMENTS,
         "c.slug || '/' || e.name",
         _ENVIRONMENT,

@@ -1,8 +1,8 @@
-"""What must hold of every change, each rule once: its words, and how the records show it.
+"""Compliance rules that apply to every change, each defined once.
 
-Controls count its cases, packs list them, the nightly comparison looks for those that break it, and
-``gatehouse_verify.py``, which imports nothing, has the same words and events (a test compares them).
+Controls, evidence packs and the nightly reconciliation all use these definitions. The standalone
+``gatehouse_verify.py`` has its own copy of the titles and event types, which a test compares.
 
-Before a change begins the portal asks ``releases.eligibility`` who may sign, and ``releases.may_begin``
-whether it may begin. The rules here say afterwards, from the records alone, whether that was so.
+The ``releases`` app enforces the rules before deployment. This package verifies them afterward,
+from the records alone.
 """

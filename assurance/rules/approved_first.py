@@ -1,7 +1,7 @@
-"""Nothing is carried out before every approval rule of its policy is met.
+"""Rule: a change is deployed only after all approval rules of its policy are met.
 
-That holds for every kind of change. An emergency change has approval rules of its own in the policy, which
-may be fewer, and begins when those are met; what it owes afterwards is ``emergency_reviewed``.
+This includes emergency changes. Their policy can define fewer approval rules, and
+``emergency_reviewed`` requires a review afterward.
 """
 
 from typing import Final
@@ -13,12 +13,12 @@ from releases.audit_events import ReleaseEvent
 TITLE: Final = "Every deployment carried out a change request whose approval rules were all met"
 MET: Final = ReleaseEvent.ALL_RULES_MET
 NOT_MET: Final = ReleaseEvent.CHECKING
-"""Whatever takes a signature away that is still needed leads there; one too many may go without."""
+"""Losing a required approval records this event. Losing a surplus approval does not."""
 BEGAN: Final = DeploymentEvent.STARTED
 
 
 def is_met(event: str, *, before: bool) -> bool:
-    """Return whether the rules are met after an event of the change, if they were or not ``before`` it."""
+    """Return whether the rules are met after ``event``, given whether they were met before."""
     return event == MET or (before and event != NOT_MET)
 
 
@@ -27,13 +27,13 @@ HOLDS: Final = f"""coalesce((
     WHERE last.stream = {{0}}.stream AND last.stream_seq < {{0}}.stream_seq
         AND last.type IN ('{MET}', '{NOT_MET}')
     ORDER BY last.stream_seq DESC LIMIT 1), false)"""
-"""SQL: whether they were met when the event {0} was recorded; the same as ``is_met``."""
+"""The SQL equivalent of ``is_met``, evaluated at the event with alias {0}."""
 
 CASES: Final = f"""
 SELECT began.stream || ' #' || began.stream_seq, {HOLDS.format("began")}
 FROM audit_event began WHERE began.type = '{BEGAN}'
 """
-"""SQL over the whole log: each deployment, and whether the rule holds."""
+"""SQL that lists every deployment in the log and whether it satisfies the rule."""
 
 CHECK: Final = Check(
     name="approved-before-deployment",
@@ -44,7 +44,7 @@ CHECK: Final = Check(
     sql=f"""
 SELECT 'change-request' AS about, c.number::text AS id, 'CR-' || c.number AS label, c.started_at AS at,
     coalesce(b.holds, false) AS holds,
-    'It was carried out before every approval rule of its policy was met.' AS why, 1::bigint AS cases
+    'The change was deployed before all approval rules of its policy were met.' AS why, 1::bigint AS cases
 FROM carried c LEFT JOIN LATERAL (
     SELECT {HOLDS.format("began")} AS holds FROM audit_event began
     WHERE began.stream = c.stream AND began.type = '{BEGAN}'

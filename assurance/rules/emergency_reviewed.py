@@ -1,4 +1,4 @@
-"""Somebody who had no part in it looks at every emergency change afterwards, in time."""
+"""Rule: every emergency change gets a timely, independent review after deployment."""
 
 from typing import Final
 
@@ -8,7 +8,7 @@ from releases.models import ChangeKind
 
 TITLE: Final = "Emergency changes were reviewed afterwards"
 OWES: Final = ChangeKind.EMERGENCY
-"""The kind of change that owes a review."""
+"""The kind of change that requires a review."""
 DONE: Final = ReleaseEvent.REVIEWED
 
 CHECK: Final = Check(
@@ -20,7 +20,7 @@ CHECK: Final = Check(
     sql=f"""
 SELECT c.about, c.key AS id, c.label, c.at,
     coalesce(r.reviewed_at IS NOT NULL OR r.due_at > clock_timestamp(), c.deployment_runs) AS holds,
-    CASE WHEN r.id IS NULL THEN 'Nobody was asked to review this emergency change.'
+    CASE WHEN r.id IS NULL THEN 'No review was opened for this emergency change.'
         ELSE 'The review of this emergency change is overdue.' END AS why, 1::bigint AS cases
 FROM (SELECT *, state IN ('running', 'waiting') AS deployment_runs FROM changes) c
     LEFT JOIN releases_review r ON r.change_request_id = c.number

@@ -1,4 +1,4 @@
-"""Nobody signs their own change: not who asked for it, sealed its release, or made something in it."""
+"""Rule: the requester, release creator and authors of a change cannot approve it."""
 
 from collections.abc import Collection
 from typing import Final
@@ -8,51 +8,51 @@ from assurance.controls.check import Check
 TITLE: Final = "Nobody signed a change that they asked for, or a release that they sealed"
 
 COUNTS: Final = "{0}.decision = 'approved' AND {0}.voided_at IS NULL"
-"""SQL: whether a signature counts."""
+"""SQL condition for a valid approval."""
 
 SIGNED_OWN: Final = "{signature}.person_id IN ({change}.requested_by_id, {release}.sealed_by_id)"
-"""SQL: whether who signed had asked for the change or sealed its release."""
+"""SQL condition for an approval by the requester or the release creator."""
 
 
-def is_own(signers: Collection[str | None], *, requester: str, sealer: str) -> bool:
-    """Return whether one of those who signed had asked for the change or sealed its release."""
-    return requester in signers or sealer in signers
+def is_own(approvers: Collection[str | None], *, requester: str, sealer: str) -> bool:
+    """Return whether the requester or the release creator is among the approvers."""
+    return requester in approvers or sealer in approvers
 
 
 CASES: Final = f"""
-SELECT 'change-request/' || a.change_request_id || ' (signature ' || a.id || ')',
+SELECT 'change-request/' || a.change_request_id || ' (approval ' || a.id || ')',
     NOT {SIGNED_OWN.format(signature="a", change="cr", release="r")}
 FROM releases_approval a
     JOIN releases_changerequest cr ON cr.number = a.change_request_id
     JOIN releases_release r ON r.id = cr.release_id
 WHERE {COUNTS.format("a")}
 """
-"""SQL over all signatures that count: each, and whether the rule holds."""
+"""SQL that lists every valid approval and whether it satisfies the rule."""
 
 _TABLES: Final = ("deployments_deployment", "releases_changerequest", "releases_approval")
 
 OF_REQUESTERS: Final = Check(
     name="requester-did-not-sign",
-    title="Nobody signed a change that they asked for",
-    cases="changes carried out",
+    title="No requester approved their own change",
+    cases="deployed changes",
     source=_TABLES,
     needs=("carried", "changes", "standing"),
     sql="""
 SELECT 'change-request' AS about, s.number::text AS id, s.label, s.at,
     NOT bool_or(s.person_id = s.requested_by_id) AS holds,
-    'Who asked for it also signed it.' AS why, 1::bigint AS cases
+    'The requester also approved the change.' AS why, 1::bigint AS cases
 FROM standing s GROUP BY s.number, s.label, s.at
 """,
 )
 
-# The contributors are the people whom the approval gate itself excluded (releases.eligibility), so the report
-# cannot miss a kind of author that the gate knows. The rest of the query finds authors whose address or login
-# was linked to their account only after the deployment. As in the gate, an author is one account: the first
-# name that matches decides, and a linked identity takes precedence over an account's own address.
+# The contributors are the users that the approval gate excluded, so the report cannot miss a kind
+# of author that the gate knows. The rest of the query finds authors whose email or login was linked
+# to their account after the deployment. As in the gate, each author maps to one account: the first
+# matching name decides, and a linked identity takes precedence over an account's own email.
 OF_MAKERS: Final = Check(
     name="makers-did-not-sign",
-    title="Nobody signed what they sealed, wrote or registered",
-    cases="changes carried out",
+    title="No approver created the release, or wrote or registered its content",
+    cases="deployed changes",
     source=(*_TABLES, "releases_contributor", "catalog_artifactversion", "catalog_identity"),
     needs=("carried", "changes", "standing"),
     sql="""

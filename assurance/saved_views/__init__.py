@@ -1,1 +1,1 @@
-"""Filters of the log that people keep under a name, for themselves or for who reads a project's log."""
+"""Saved audit log filters, either private or shared with a project's auditors."""

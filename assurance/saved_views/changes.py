@@ -1,4 +1,4 @@
-"""Save, rename and delete views."""
+"""Create, replace, rename and delete saved views."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -14,57 +14,59 @@ from audit.record import record
 from catalog.log_readers import reach_of
 
 MOST = 50
-"""Views that one account may keep."""
+"""Saved views per user."""
 
 SHARED_BY_PROJECT = (
-    "A view is shared with who reads a project's log: name the project in the filter."
+    "To share a view, select a project in its filter. The view is shared with that project's "
+    "auditors."
 )
 
 
 class Sharing(Enum):
-    """With whom a replaced view is shared, when nobody says."""
+    """Sentinel that leaves a replaced view's sharing unchanged."""
 
     AS_IT_IS = "as it is"
 
 
 class ViewRefused(Exception):
-    """It is not done; the message is a sentence.
+    """The saved view is invalid. The message is shown to the user.
 
     Attributes:
-        field: what is at fault.
+        field: The invalid field.
     """
 
     field = "name"
 
 
 class NotYours(ViewRefused):
-    """Somebody else's view is shown, and theirs to change."""
+    """The view belongs to another user."""
 
 
 class NotShareable(ViewRefused):
-    """Who does not read a project's log shares nothing with those who do."""
+    """The view cannot be shared with the requested project."""
 
     field = "share"
 
 
 def save_view(name: str, query: str, *, share_with: str | None = None, by: Any) -> SavedView:
-    """Keep a filter under a name.
+    """Save a filter under a name.
 
     Args:
-        name: unique among the account's own.
-        query: the filter's fields, urlencoded.
-        share_with: the slug of the project whose log's readers see it too.
-        by: an account.
+        name: Must be unique among the user's views.
+        query: The URL-encoded filter fields.
+        share_with: The slug of the project whose auditors can use the view.
 
     Raises:
-        ViewRefused: the name is empty, too long or taken, there are enough, or the account may not read
-            that project's log.
+        ViewRefused: The name is invalid or taken, the limit is reached, or the user cannot
+            audit that project.
     """
     name = _checked(name)
     _ensure_shareable(share_with, by)
     with _change():
         if SavedView.objects.filter(owner=by).count() >= MOST:
-            raise ViewRefused(f"You keep {MOST} views already. Delete one first.")
+            raise ViewRefused(
+                f"You have reached the limit of {MOST} saved views. Delete one first."
+            )
         view = SavedView.objects.create(owner=by, name=name, query=query, project=share_with)
         _record_filter(SavedViewEvent.SAVED, view, by=by)
     return view
@@ -78,71 +80,68 @@ def replace_view(
     share_with: str | Sharing | None = Sharing.AS_IT_IS,
     by: Any,
 ) -> SavedView:
-    """Put another filter under the view, with a name and whom it is shared with.
+    """Replace a view's name, filter and sharing.
 
     Args:
-        view: one's own.
-        name: unique among the account's own.
-        query: the filter's fields, urlencoded.
-        share_with: the slug of the project whose log's readers see it too, or None for nobody; left out, it
-            is shared as it was.
-        by: an account.
+        name: Must be unique among the user's views.
+        query: The URL-encoded filter fields.
+        share_with: A project slug, or None for a private view. Unchanged by default.
 
     Raises:
-        NotYours: it is somebody else's.
-        NotShareable: the account may not read that project's log, or the view stays shared with the readers
-            of a project's log whose filter it has no more.
-        ViewRefused: the name is empty, too long or taken.
+        NotYours: The view belongs to another user.
+        NotShareable: The user cannot audit that project, or the view would stay shared with a
+            project that is no longer in its filter.
+        ViewRefused: The name is invalid or taken.
     """
     name = _checked(name)
     with _change():
-        own = _locked(view, by)
+        own_view = _locked(view, by)
         if isinstance(share_with, Sharing):
-            _ensure_still_of_its_project(own, query)
-            share_with = own.project
+            _ensure_still_of_its_project(own_view, query)
+            share_with = own_view.project
         _ensure_shareable(share_with, by)
-        own.name, own.query, own.project = name, query, share_with
-        own.save(update_fields=["name", "query", "project"])
-        _record_filter(SavedViewEvent.REPLACED, own, by=by)
-    return own
+        own_view.name, own_view.query, own_view.project = name, query, share_with
+        own_view.save(update_fields=["name", "query", "project"])
+        _record_filter(SavedViewEvent.REPLACED, own_view, by=by)
+    return own_view
 
 
 def rename_view(view: SavedView, name: str, *, by: Any) -> SavedView:
-    """Call it something else.
+    """Rename a view.
 
     Raises:
-        NotYours: it is somebody else's.
-        ViewRefused: the name is empty, too long or taken.
+        NotYours: The view belongs to another user.
+        ViewRefused: The name is invalid or taken.
     """
     name = _checked(name)
     with _change():
-        own = _locked(view, by)
-        own.name = name
-        own.save(update_fields=["name"])
-        record(SavedViewEvent.RENAMED, subject=own, by=by, private={"name": name})
-    return own
+        own_view = _locked(view, by)
+        own_view.name = name
+        own_view.save(update_fields=["name"])
+        record(SavedViewEvent.RENAMED, subject=own_view, by=by, private={"name": name})
+    return own_view
 
 
 @transaction.atomic(durable=True)
 def delete_view(view: SavedView, *, by: Any) -> None:
-    """Forget it.
+    """Delete a view.
 
     Raises:
-        NotYours: it is somebody else's.
+        NotYours: The view belongs to another user.
     """
-    own = _locked(view, by)
-    record(SavedViewEvent.DELETED, subject=own, by=by, private={"name": own.name})
-    own.delete()
+    own_view = _locked(view, by)
+    record(SavedViewEvent.DELETED, subject=own_view, by=by, private={"name": own_view.name})
+    own_view.delete()
 
 
 @contextmanager
 def _change() -> Iterator[None]:
-    """One transaction; a name that the owner has already is told as such."""
+    """Open a transaction that reports a duplicate name as a validation error."""
     try:
         with transaction.atomic(durable=True):
             yield
     except IntegrityError as error:
-        raise ViewRefused("You have a view of that name already.") from error
+        raise ViewRefused("You already have a view with that name.") from error
 
 
 def _record_filter(name: SavedViewEvent, view: SavedView, *, by: Any) -> None:
@@ -152,32 +151,30 @@ def _record_filter(name: SavedViewEvent, view: SavedView, *, by: Any) -> None:
 
 def _ensure_shareable(share_with: str | None, by: Any) -> None:
     if share_with and share_with not in reach_of(by).projects:
-        raise NotShareable(
-            "A view is shared with those who read a project's log, and you do not read that one's."
-        )
+        raise NotShareable("You can only share a view with a project whose audit log you can read.")
 
 
 def _ensure_still_of_its_project(view: SavedView, query: str) -> None:
-    """A view is shared with the readers of the log that it filters by."""
+    """Check that a shared view still filters by the project that it is shared with."""
     if view.project and QueryDict(query).get("project") != view.project:
         raise NotShareable(
-            f"The view is shared with those who read the log of {view.project}, and the new filter does not "
-            "name that project. Nothing is saved: name it in the filter, or say whom the view is to be "
-            "shared with from now on."
+            f"The view was not saved. It is shared with the auditors of {view.project}, but the "
+            "new filter does not select that project. Add the project to the filter or change "
+            "the sharing."
         )
 
 
 def _locked(view: SavedView, by: Any) -> SavedView:
-    own = SavedView.objects.select_for_update().filter(pk=view.pk, owner=by).first()
-    if own is None:
-        raise NotYours("A view is changed by whoever saved it. Save it under a name of your own.")
-    return own
+    own_view = SavedView.objects.select_for_update().filter(pk=view.pk, owner=by).first()
+    if own_view is None:
+        raise NotYours("Only the owner can change this view. Save your own copy instead.")
+    return own_view
 
 
 def _checked(name: str) -> str:
     stripped = " ".join(name.split())
     if not stripped or "\x00" in stripped:
-        raise ViewRefused("Give the view a name.")
+        raise ViewRefused("Enter a name for the view.")
     if len(stripped) > LONGEST_NAME:
-        raise ViewRefused(f"A name has at most {LONGEST_NAME} characters.")
+        raise ViewRefused(f"The name can be at most {LONGEST_NAME} characters long.")
     return stripped

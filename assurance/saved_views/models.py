@@ -1,4 +1,4 @@
-"""A filter with a name."""
+"""The saved view model."""
 
 from typing import TYPE_CHECKING, Any
 
@@ -13,10 +13,8 @@ LONGEST_NAME = 60
 
 
 class SavedViewQuerySet(models.QuerySet["SavedView"]):
-    """Reads of saved views."""
-
     def for_reader(self, owner: Any, reach: "Reach") -> "SavedViewQuerySet":
-        """Return one's own, and those that are shared with the readers of a project's log."""
+        """Return the user's own views and those shared with projects that the user can audit."""
         shared = Q(project__isnull=False)
         if not reach.whole:
             shared = Q(project__in=reach.projects)
@@ -24,13 +22,13 @@ class SavedViewQuerySet(models.QuerySet["SavedView"]):
 
 
 class SavedView(models.Model):
-    """What somebody asks the log again and again. It opens nothing: a reader sees what they may read."""
+    """A named audit log filter. It grants no access to events."""
 
     owner = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     name = models.CharField(max_length=LONGEST_NAME)
     query = models.TextField()
-    """The filter's fields, as in the page's address."""
-    project = models.TextField(null=True)  # noqa: DJ001 -- with whose readers it is shared; None: with nobody
+    """The filter as a URL query string."""
+    project = models.TextField(null=True)  # noqa: DJ001 -- the project it is shared with; None if private
     created_at = models.DateTimeField(auto_now_add=True)
 
     objects = SavedViewQuerySet.as_manager()
@@ -49,15 +47,14 @@ class SavedView(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The stream of its events."""
         return f"saved-view/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry; the name is whatever its owner typed."""
+        """The view's identity in audit events. It omits the name, which is user input."""
         return {"type": "saved-view", "id": self.pk, "label": str(self)}
 
     @property
     def audit_project(self) -> str | None:
-        """The project with whose readers it is shared."""
+        """The project that the view is shared with, if any."""
         return self.project

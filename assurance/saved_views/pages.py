@@ -1,4 +1,4 @@
-"""Saved views: kept from the page of the log, used as links, renamed and deleted on a page of their own."""
+"""Pages to save, list, rename and delete audit log views."""
 
 from http import HTTPStatus
 from typing import Any
@@ -34,69 +34,75 @@ _DIGITS = 19
 
 
 def views_for(request: HttpRequest, reach: Reach) -> list[dict[str, Any]]:
-    """Return the views that the reader may use, as pages show them, their own first; one query."""
+    """Return rows for the views that the user can use, their own first. Runs one query."""
     return _rows(request, SavedView.objects.for_reader(request.user, reach))
 
 
 def address_of_view(view: SavedView) -> str:
-    """Return the log as the view filters it."""
+    """Return the audit log URL with the view's filter applied."""
     return f"{reverse('audit:events')}?{view.query}"
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
 @login_required
 def saved_views(request: HttpRequest) -> HttpResponse:
-    """``/audit/views/``: those that one may use; a POST keeps the filter of the address under a name."""
+    """``/audit/views/``: list the views. A POST saves the filter in the query string."""
     reach = reach_of(request.user)
     if not (reach.whole or reach.projects):
         raise Http404
     if request.method != "POST":
         return _listed(request, reach)
-    asked = EventFilter(reach, request.GET)
-    if not asked.is_valid():
-        return _listed(request, reach, refused="That filter makes no sense; nothing is saved.")
+    form = EventFilter(reach, request.GET)
+    if not form.is_valid():
+        return _listed(
+            request, reach, refused="The view was not saved because the filter is invalid."
+        )
     try:
-        view = _kept(request, asked.cleaned_data["project"] or None)
+        view = _kept(request, form.cleaned_data["project"] or None)
     except ViewRefused as error:
         return _listed(request, reach, refused=str(error))
-    seen_by = (
-        f"Whoever reads the log of {view.project} sees it." if view.project else "Only you see it."
+    visibility = (
+        f"It is shared with the auditors of {view.project}."
+        if view.project
+        else "Only you can see it."
     )
-    messages.success(request, f"The view “{view.name}” is saved. {seen_by}")
+    messages.success(request, f"Saved view “{view.name}”. {visibility}")
     return redirect(address_of_view(view))
 
 
 def _kept(request: HttpRequest, project: str | None) -> SavedView:
-    """Keep the filter of the address, which is of one project or of all: as a new view, or in an own one."""
+    """Save the filter in the query string as a new view, or replace one of the user's views."""
     query = query_of(request.GET)
-    chosen = request.POST.get("replace", "")
-    if not chosen:
+    choice = request.POST.get("replace", "")
+    if not choice:
         share_with = project if "share" in request.POST else None
         return save_view(
             request.POST.get("name", ""), query, share_with=share_with, by=request.user
         )
     own = SavedView.objects.filter(owner=request.user.pk)
-    view = own.filter(pk=chosen).first() if chosen.isdecimal() and len(chosen) < _DIGITS else None
+    view = own.filter(pk=choice).first() if choice.isdecimal() and len(choice) < _DIGITS else None
     if view is None:
-        raise ViewRefused("That view is not yours, or was deleted; nothing is saved.")
+        raise ViewRefused(
+            "Cannot replace that view because it was deleted or belongs to another user."
+        )
     sharing = _sharing(request.POST.get("sharing", ""), project)
     return replace_view(view, view.name, query, share_with=sharing, by=request.user)
 
 
-def _sharing(chosen: str, project: str | None) -> str | Sharing | None:
-    """Return with whom a replaced view is to be shared; unless somebody says so, as it was."""
-    if chosen == "share" and project is None:
+def _sharing(choice: str, project: str | None) -> str | Sharing | None:
+    """Convert the submitted sharing choice. An empty choice leaves sharing unchanged."""
+    if choice == "share" and project is None:
         raise NotShareable(SHARED_BY_PROJECT)
-    known = {"": Sharing.AS_IT_IS, "share": project, "own": None}
-    if chosen not in known:
-        raise NotShareable("Say whom the view is to be shared with; nothing is saved.")
-    return known[chosen]
+    options = {"": Sharing.AS_IT_IS, "share": project, "own": None}
+    if choice not in options:
+        raise NotShareable("The view was not saved. Select a valid sharing option.")
+    return options[choice]
 
 
 @require_POST
 @login_required
 def saved_view(request: HttpRequest, pk: int) -> HttpResponse:
-    """``/audit/views/<pk>/``: a POST renames it, or deletes it with ``delete``."""
+    """``/audit/views/<pk>/``: a POST renames the view, or deletes it if ``delete`` is set."""
     reach = reach_of(request.user)
     visible = SavedView.objects.for_reader(request.user, reach)
     view = visible.filter(pk=pk).first() if pk <= _LARGEST else None
@@ -105,10 +111,10 @@ def saved_view(request: HttpRequest, pk: int) -> HttpResponse:
     try:
         if "delete" in request.POST:
             delete_view(view, by=request.user)
-            messages.success(request, f"The view “{view.name}” is deleted.")
+            messages.success(request, f"Deleted view “{view.name}”.")
         else:
             renamed = rename_view(view, request.POST.get("name", ""), by=request.user)
-            messages.success(request, f"The view is called “{renamed.name}” now.")
+            messages.success(request, f"Renamed the view to “{renamed.name}”.")
     except NotYours as error:
         raise PermissionDenied(str(error)) from error
     except ViewRefused as error:
@@ -125,8 +131,8 @@ def _listed(request: HttpRequest, reach: Reach, refused: str = "") -> HttpRespon
 
 def _rows(request: HttpRequest, views: SavedViewQuerySet) -> list[dict[str, Any]]:
     own = Case(When(owner=request.user.pk, then=0), default=1)
-    found = views.select_related("owner").order_by(own, "name", "pk")[:SHOWN]
+    ordered = views.select_related("owner").order_by(own, "name", "pk")[:SHOWN]
     return [
         {"view": view, "url": address_of_view(view), "is_own": view.owner_id == request.user.pk}
-        for view in found
+        for view in ordered
     ]

@@ -1,4 +1,4 @@
-"""A filter as it is kept: the fields of the page's address, in their order."""
+"""Convert between audit log filters and the query strings that saved views store."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -8,15 +8,15 @@ from django.http import QueryDict
 from assurance.log.forms import EventFilter
 
 
-def query_of(asked: Mapping[str, Any]) -> str:
-    """Return a filter's fields, and nothing else of what was asked."""
-    kept = QueryDict(mutable=True)
+def query_of(params: Mapping[str, Any]) -> str:
+    """Encode the non-empty filter fields in form order, dropping all other parameters."""
+    query = QueryDict(mutable=True)
     for name in EventFilter.base_fields:
-        if value := asked.get(name):
-            kept[name] = str(value)
-    return kept.urlencode()
+        if value := params.get(name):
+            query[name] = str(value)
+    return query.urlencode()
 
 
 def filter_of(query: str) -> dict[str, str]:
-    """Return the fields by name."""
+    """Decode a stored query string into filter fields."""
     return {name: str(value) for name, value in QueryDict(query).items()}

@@ -1,4 +1,4 @@
-"""What workers do for those who look after the records."""
+"""Celery tasks for controls, evidence packs, privacy and log verification."""
 
 from assurance.tasks import controls as controls
 from assurance.tasks import packs as packs

@@ -1,4 +1,4 @@
-"""What workers count for the pages of controls."""
+"""Background evaluation of compliance controls."""
 
 from celery import shared_task
 
@@ -8,11 +8,11 @@ from assurance.controls.counting import sweep as sweep_counts
 
 @shared_task(name=COUNT)
 def count(pk: int) -> None:
-    """Count what a page wants to show. A repeated or late message does no harm."""
+    """Run a queued control evaluation. Idempotent."""
     count_now(pk)
 
 
 @shared_task(name="audit.sweep_control_counts", soft_time_limit=60)
 def sweep() -> None:
-    """Find counts that no worker is busy with."""
+    """Re-enqueue unclaimed evaluations and delete stale results."""
     sweep_counts()

@@ -1,4 +1,4 @@
-"""What workers do for evidence packs: find, call, decide nothing."""
+"""Background builds of evidence packs."""
 
 import time
 from typing import Any, Final
@@ -12,12 +12,12 @@ from audit.origin import Origin, coming_from
 
 _LOOKS: Final = 8
 _PAUSE: Final = 0.75
-"""Seconds between two looks whether the log is signed as far as the request; then the sweep goes on."""
+"""Seconds between checks for a signed checkpoint. After the last attempt, the sweep takes over."""
 
 
 @shared_task(name=BUILD, bind=True, acks_late=True)
 def build(self: Any, pack_id: int) -> None:
-    """Build a pack. A repeated or late message does no harm."""
+    """Build a pack. Idempotent."""
     with coming_from(Origin("worker", request_id=self.request.id or "")):
         for _ in range(_LOOKS):
             pack = build_pack(pack_id, worker=self.request.hostname or "worker")
@@ -28,6 +28,6 @@ def build(self: Any, pack_id: int) -> None:
 
 @shared_task(name="audit.sweep_packs", soft_time_limit=60)
 def sweep() -> None:
-    """Find packs that no worker is busy with."""
+    """Re-enqueue packs that no worker is building."""
     for pack_id in Pack.objects.forgotten().values_list("pk", flat=True)[:20]:
         nudge(pack_id)

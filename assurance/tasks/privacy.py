@@ -1,4 +1,4 @@
-"""What workers do for personal data: find, call, decide nothing."""
+"""Background tasks for erasure receipts and data retention."""
 
 from typing import Final
 
@@ -15,14 +15,14 @@ _LONG: Final = 1700
 
 @shared_task(name="audit.prove_erasure", soft_time_limit=600)
 def prove(erasure_id: int) -> None:
-    """Issue the receipt of an erasure. A repeated or late message does no harm."""
+    """Issue an erasure receipt. Idempotent."""
     with coming_from(Origin("worker")):
         prove_erasure(erasure_id)
 
 
 @shared_task(name="audit.sweep_receipts", soft_time_limit=600)
 def sweep() -> None:
-    """Find erasures without a receipt."""
+    """Issue the receipts that are still missing."""
     with coming_from(Origin("worker")):
         for erasure_id in waiting_for_proof():
             prove_erasure(erasure_id)
@@ -30,7 +30,7 @@ def sweep() -> None:
 
 @shared_task(name="audit.prune", soft_time_limit=_LONG)
 def prune() -> None:
-    """Remove what was kept for as long as its class says."""
+    """Delete data whose retention period has ended."""
     with coming_from(Origin("worker")):
         prune_everything()
         remove_files_of_removed_packs()

@@ -1,4 +1,4 @@
-"""Alarms about the log, and its verification."""
+"""Background monitoring and verification of the audit log."""
 
 from typing import Final
 
@@ -14,23 +14,23 @@ from audit.origin import Origin, coming_from
 from audit.streaming.watching import watch_destinations
 
 NIGHTLY: Final = 3000
-"""Seconds that a verification may take: less than after which the broker gives the task to another worker."""
+"""The time limit in seconds. It must be shorter than the broker's visibility timeout."""
 _ASKED: Final = "audit:verification-asked-for"
 
 
 @shared_task(name="audit.watch", soft_time_limit=60)
 def watch() -> None:
-    """Raise and lift alarms; make up for a night in which nobody verified."""
+    """Raise and resolve alerts, and start a verification if one is overdue or requested."""
     with coming_from(Origin("worker")):
         watch_over()
         watch_destinations()
-    is_wanted = verification_is_due() or is_asked_for()
-    if is_wanted and progress() is None and cache.add(_ASKED, 1, NIGHTLY):
+    is_needed = verification_is_due() or is_asked_for()
+    if is_needed and progress() is None and cache.add(_ASKED, 1, NIGHTLY):
         verify.delay()
 
 
 @shared_task(name="audit.verify", soft_time_limit=NIGHTLY, time_limit=NIGHTLY + 60)
 def verify(_request: int | None = None) -> None:
-    """Verify the whole log and compare it with the tables; perhaps because an event asks for it."""
+    """Verify the whole log and reconcile it with the tables."""
     with coming_from(Origin("worker")):
         verify_and_tell()

@@ -2,54 +2,54 @@ schema: gatehouse.controls/v1
 framework: iso27001
 title: ISO/IEC 27001
 edition: Annex A of the edition of 2022
-note: The controls that releases touch. Titles and questions are in our words.
+note: The controls related to releases. Titles and requirements are paraphrased.
 controls:
   - id: A.5.3
-    title: Duties that conflict are kept apart
-    asks: No single person can ask for a change, approve it and decide by which rules.
+    title: Separation of duties
+    asks: No single person can request a change, approve it and set the approval rules.
     shown_by: [requester-did-not-sign, makers-did-not-sign, policies-activated-by-others, roles-given-by-others, access-reviewed]
   - id: A.5.15
-    title: There are rules for access, and they are applied
-    asks: Who may do what is decided by rules that follow from the business, for people and for machines.
+    title: Access control
+    asks: Access for users and service accounts follows rules based on business requirements.
     shown_by: [roles-recorded, machines-sign-nothing, environments-governed]
-    left_to: The written access policy itself is the organisation's.
+    left_to: Your organization must provide the written access policy.
   - id: A.5.18
-    title: Access rights are given, reviewed and taken
-    asks: Rights are given by somebody authorised, looked through regularly, and taken when a duty or a contract ends.
+    title: Access rights management
+    asks: Access is granted by an authorized person, reviewed regularly, and removed when a role or contract ends.
     shown_by: [roles-recorded, leavers-hold-nothing, limited-roles-ended, access-reviewed]
   - id: A.5.28
-    title: Evidence can be used as evidence
-    asks: Records are collected and kept so that they can be relied upon later.
+    title: Evidence collection
+    asks: Records are collected and preserved so that they can be relied on later.
     shown_by: [log-sealed, log-verified, log-witnessed]
   - id: A.5.33
-    title: Records are protected
-    asks: Records are kept from loss, falsification and unauthorised access for as long as they are required.
+    title: Record protection
+    asks: Records are protected from loss, falsification and unauthorized access throughout their retention period.
     shown_by: [log-sealed, log-verified]
-    left_to: Backups, and how long records must be kept, are shown by whoever runs the platform.
+    left_to: The platform operator must provide evidence for backups and retention requirements.
   - id: A.8.2
-    title: Privileged rights are few and watched
-    asks: Rights to administer are given to few, by a decision, and are reviewed.
+    title: Privileged access
+    asks: Administrative access is restricted, explicitly authorized and reviewed.
     shown_by: [access-reviewed, roles-given-by-others, tokens-run-out]
   - id: A.8.9
-    title: Configurations are managed
-    asks: What is meant to run is written down, and what runs is compared with it.
+    title: Configuration management
+    asks: The intended configuration is documented and compared with the live state.
     shown_by: [digests-compared, bound-to-what-was-signed, policies-activated-by-event]
   - id: A.8.15
-    title: Activities are logged, and the log is protected
-    asks: Who did what, when and from where is logged, refusals included, and the log can neither be changed nor lose entries unnoticed.
+    title: Logging
+    asks: Actions, including denied ones, are logged with their actor, time and source. Log entries cannot be changed or deleted without detection.
     shown_by: [log-sealed, log-verified, log-witnessed, refusals-recorded, roles-recorded]
   - id: A.8.17
-    title: Clocks agree
-    asks: The clocks of the systems that log are synchronised with an agreed source.
+    title: Clock synchronization
+    asks: The clocks of systems that write logs are synchronized with an approved source.
     shown_by: [alarms-answered]
-    left_to: Gatehouse raises an alarm when its clock and its witnesses' disagree; that machines follow a time source, their operator shows.
+    left_to: Gatehouse raises an alert if its clock differs from its witnesses' clocks. The infrastructure operator must provide evidence for time synchronization.
   - id: A.8.31
-    title: Development, test and production are apart
-    asks: What is developed and tested is kept away from production, and gets there only by the way that is meant for it.
+    title: Separation of environments
+    asks: Development and testing are separate from production, and changes reach production only through the defined process.
     shown_by: [production-apart, tried-before-production, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production]
   - id: A.8.32
-    title: Changes are managed
-    asks: Changes are asked for, judged, tested, authorised and recorded, emergencies too, with a way back.
+    title: Change management
+    asks: Changes, including emergency changes, are requested, assessed, tested, authorized and recorded, and can be rolled back.
     shown_by:
       - reasons-given
       - approved-before-deployment

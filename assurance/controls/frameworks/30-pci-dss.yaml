@@ -2,60 +2,60 @@ schema: gatehouse.controls/v1
 framework: pci-dss
 title: PCI DSS
 edition: Version 4.0.1, requirements 6.5, 7.2 and 10
-note: Titles and questions are in our words.
+note: Titles and requirements are paraphrased.
 controls:
   - id: 6.5.1
-    title: Changes to production follow a procedure
-    asks: Each change has a reason, a judgement of its effect on security, an approval, tests, and a way back.
+    title: Production change procedures
+    asks: Each change has a reason, a security impact assessment, an approval, tests and a rollback procedure.
     shown_by: [reasons-given, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, makers-did-not-sign, gates-let-through, evidence-attached, outcomes-recorded]
   - id: 6.5.2
-    title: After a significant change the requirements are confirmed again
-    asks: Once a significant change is complete, all requirements that apply are confirmed to be in place.
-    left_to: Whoever is responsible for the cardholder data environment confirms it and keeps the confirmation.
+    title: Compliance confirmation after significant changes
+    asks: After a significant change, all applicable requirements are confirmed to be in place.
+    left_to: The owner of the cardholder data environment must confirm this and retain the confirmation.
   - id: 6.5.3
-    title: Pre-production is apart from production
-    asks: Environments before production are separated from it, and access keeps them apart.
+    title: Separation of pre-production and production
+    asks: Pre-production environments are separated from production, and access controls enforce the separation.
     shown_by: [production-apart, access-reviewed]
-    left_to: Separation of networks is shown by whoever runs them.
+    left_to: The network operator must provide evidence for network segmentation.
   - id: 6.5.4
-    title: Only what was reviewed and approved is deployed
-    asks: Duties are separated between production and what comes before it, so that nobody alone puts a change there.
+    title: Only reviewed and approved changes are deployed
+    asks: Duties are separated between pre-production and production, so that no one can deploy a change alone.
     shown_by: [requester-did-not-sign, makers-did-not-sign, tried-before-production, digests-compared]
   - id: 6.5.5
-    title: No live card numbers before production
-    asks: Live account numbers are not used where one tests, unless that place is protected as production is.
-    left_to: Whoever owns the test data shows it; Gatehouse does not look into data.
+    title: No live card numbers in pre-production
+    asks: Live account numbers are not used in test environments unless those are protected like production.
+    left_to: The owner of the test data must provide the evidence. Gatehouse does not inspect data.
   - id: 6.5.6
-    title: Test data and test accounts are gone before production
-    asks: What was put there for testing is removed before a system goes into production.
-    left_to: The development teams show it.
+    title: Removal of test data and accounts
+    asks: Test data and test accounts are removed before a system goes into production.
+    left_to: The development teams must provide the evidence.
   - id: 7.2.4
-    title: Access is reviewed every six months
-    asks: All accounts and their rights are looked through, what does not fit is taken away, and management confirms what stays.
+    title: Access reviews every six months
+    asks: All accounts and their privileges are reviewed, inappropriate access is removed, and management confirms the remaining access.
     shown_by: [access-reviewed, leavers-hold-nothing]
   - id: 10.2.1
-    title: Actions are logged
-    asks: What individuals and administrators do, refused attempts, and changes to accounts and rights are logged.
+    title: Audit logging
+    asks: User and administrator actions, denied attempts, and changes to accounts and privileges are logged.
     shown_by: [roles-recorded, refusals-recorded, signatures-complete, policies-activated-by-event]
   - id: 10.2.2
-    title: Entries say enough
-    asks: Each entry says who, what, when, with which outcome, from where, and about what.
+    title: Audit log details
+    asks: Each entry records the actor, event type, time, outcome, source and affected object.
     shown_by: [refusals-recorded, signatures-complete]
   - id: "10.3"
-    title: Logs are protected
-    asks: Nobody changes or destroys the log unnoticed, and somebody elsewhere holds what is needed to notice.
+    title: Audit log protection
+    asks: The log cannot be changed or destroyed without detection, and the data needed for detection is stored elsewhere.
     shown_by: [log-sealed, log-verified, log-witnessed]
   - id: "10.4"
-    title: Logs are reviewed
-    asks: Logs are looked through every day, and what stands out is followed up.
+    title: Audit log review
+    asks: Logs are reviewed daily, and anomalies are investigated.
     shown_by: [log-verified, alarms-answered]
-    left_to: Reading the events themselves, by people or by a monitoring system, is shown by whoever does it.
+    left_to: Your security team must provide evidence that staff or a monitoring system review the events.
   - id: "10.5"
-    title: Logs are kept for a year
-    asks: At least twelve months are kept, the last three at hand.
-    left_to: Gatehouse keeps its log for as long as it runs; that backups exist and are kept, their operator shows.
+    title: Audit log retention
+    asks: Logs are retained for at least twelve months, with the last three months immediately available.
+    left_to: Gatehouse retains its audit log indefinitely. The platform operator must provide evidence for backups and their retention.
   - id: "10.6"
-    title: Clocks agree
-    asks: All clocks follow the same time source.
+    title: Clock synchronization
+    asks: All clocks use the same time source.
     shown_by: [alarms-answered]
-    left_to: That machines follow a time source, their operator shows.
+    left_to: The infrastructure operator must provide evidence for time synchronization.

@@ -2,35 +2,35 @@ schema: gatehouse.controls/v1
 framework: sr-26-2
 title: SR 26-2
 edition: Supervisory guidance on model risk of 17 April 2026, in place of SR 11-7
-note: The guidance states principles and numbers no clauses; the short names are ours. Not legal advice.
+note: The guidance has no numbered clauses, so Gatehouse assigns the control IDs. This is not legal advice.
 controls:
   - id: inventory
-    title: Models are known
-    asks: There is a list of the models in use and of those that were, with owner, purpose and state.
+    title: Model inventory
+    asks: An inventory lists current and retired models with their owner, purpose and status.
     shown_by: [models-measured, models-described]
-    left_to: Every model that goes through Gatehouse is on record with owner and purpose in its card; that no model goes past it, the model risk function shows.
+    left_to: Gatehouse records the owner and purpose of each model that it manages in the model card. Your model risk function must show that no model bypasses Gatehouse.
   - id: materiality
-    title: Care follows materiality
-    asks: How much harm a model can do decides how closely it is looked at.
+    title: Oversight based on materiality
+    asks: A model's potential impact determines how closely it is reviewed.
     shown_by: [environments-governed, bound-to-what-was-signed]
-    left_to: The judgement of a model's materiality is the model risk function's; Gatehouse applies the policy that follows from it.
+    left_to: Your model risk function must assess materiality. Gatehouse applies the resulting policy.
   - id: testing
-    title: Models are tested before they are used
-    asks: Development is documented, and results are measured against what was expected before.
+    title: Model testing before use
+    asks: Development is documented, and results are measured against predefined expectations.
     shown_by: [models-measured, models-data-named, gates-let-through, tried-before-production]
   - id: validation
-    title: Somebody independent challenges a model
-    asks: People who did not make the model, and know enough, examine it and can stop it.
+    title: Independent validation
+    asks: Qualified people who did not develop the model examine it and can block its use.
     shown_by: [models-validated, makers-did-not-sign, requester-did-not-sign]
   - id: change
-    title: Changes to models are controlled
-    asks: A new version of a model is approved before it decides anything, and what runs is what was approved.
+    title: Model change control
+    asks: A new model version is approved before use, and the deployed version matches the approved one.
     shown_by: [approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, bound-to-what-was-signed, outcomes-recorded]
   - id: monitoring
-    title: Models are watched while they are used
-    asks: Performance, drift and outcomes are watched, and the intervals are justified.
-    left_to: No watch on models in use is on record here; whoever runs their monitoring shows it.
+    title: Ongoing monitoring
+    asks: Performance, drift and outcomes are monitored at justified intervals.
+    left_to: Gatehouse has no check for ongoing monitoring. The team that monitors the models must provide the evidence.
   - id: governance
-    title: Rules, roles and records
-    asks: There are policies, people who answer for them, and records that let others follow what was decided.
+    title: Governance and documentation
+    asks: Policies exist, have accountable owners, and decisions are documented so that others can review them.
     shown_by: [policies-activated-by-event, policies-activated-by-others, access-reviewed, log-verified]

@@ -2,57 +2,57 @@ schema: gatehouse.controls/v1
 framework: eu-ai-act
 title: EU AI Act
 edition: Regulation (EU) 2024/1689, Articles 9 to 19, for providers of high-risk systems
-note: High-risk systems of Annex III from 2 December 2027, of Annex I from 2 August 2028. Not legal advice.
+note: Applies to Annex III high-risk systems from December 2, 2027, and to Annex I systems from August 2, 2028. This is not legal advice.
 controls:
   - id: Art.9
-    title: Risks are managed over the whole life
-    asks: Risks are found, judged and reduced, and the system is tested against measures that were set before.
+    title: Lifecycle risk management
+    asks: Risks are identified, assessed and mitigated, and the system is tested against predefined metrics.
     shown_by: [gates-let-through, models-measured, bound-to-what-was-signed]
-    left_to: The register of risks, and what is left of them, is the provider's.
+    left_to: The provider must maintain the risk register, including residual risks.
   - id: Art.10
-    title: Data are governed
-    asks: Data for training, validation and testing are known by origin and preparation, and examined for bias.
+    title: Data governance
+    asks: The origin and preparation of training, validation and test data are documented, and the data is examined for bias.
     shown_by: [models-data-named]
-    left_to: Gatehouse shows which data a model was trained on, by name and digest; how they were collected, prepared and examined, the provider's data governance shows.
+    left_to: Gatehouse identifies training data by name and digest. The provider must document how the data was collected, prepared and examined.
   - id: Art.11
-    title: There is technical documentation
-    asks: Documents describe the system, its versions and its changes, and are kept up to date.
+    title: Technical documentation
+    asks: Up-to-date documentation describes the system, its versions and its changes.
     shown_by: [models-described, bound-to-what-was-signed, evidence-attached]
-    left_to: Model cards are a part of the documentation; the rest is the provider's, and a pack gives it the history of versions and changes.
+    left_to: Model cards are part of the documentation, and evidence packs provide the version and change history. The provider must supply the rest.
   - id: Art.12
-    title: Events are recorded automatically
-    asks: Over its life the system records events that let one see risks and substantial modifications.
+    title: Automatic record keeping
+    asks: Throughout its lifetime, the system logs events that help identify risks and substantial modifications.
     shown_by: [log-sealed, outcomes-recorded, policies-activated-by-event]
-    left_to: The log of what the system decides while it is used is kept where it runs.
+    left_to: Logs of the system's decisions are stored where the system runs, outside Gatehouse.
   - id: Art.13
-    title: Users are told what they need to know
-    asks: Instructions say what the system is for, how accurate it is, and where its limits are.
+    title: Transparency for users
+    asks: Instructions describe the system's purpose, accuracy and limitations.
     shown_by: [models-described]
-    left_to: The card says it of the model; the provider writes the instructions for the system and gives them.
+    left_to: The model card covers the model. The provider must write and distribute the instructions for the system.
   - id: Art.14
-    title: People oversee the system
-    asks: Competent people can understand it, decide against it, and stop it.
+    title: Human oversight
+    asks: Competent people can understand, override and stop the system.
     shown_by: [signed-by-people, models-validated]
-    left_to: Oversight while the system is used is shown by whoever uses it.
+    left_to: The deployer must provide evidence for oversight during operation.
   - id: Art.15
-    title: It is accurate, robust and secure
-    asks: Accuracy is declared and measured, and the system withstands errors and attacks.
+    title: Accuracy, robustness and security
+    asks: Accuracy is declared and measured, and the system is resilient to errors and attacks.
     shown_by: [models-measured, gates-let-through, digests-compared]
   - id: Art.16
-    title: The provider's duties
-    asks: The provider sees to it that the system meets the requirements, and can show it.
-    left_to: The provider's declaration, marking and registration are outside of Gatehouse.
+    title: Provider obligations
+    asks: The provider ensures that the system meets the requirements and can demonstrate this.
+    left_to: The provider's declaration, marking and registration are handled outside Gatehouse.
   - id: Art.17
-    title: There is a quality management system
-    asks: Written procedures cover changes, testing before, during and after development, and who answers for what.
+    title: Quality management system
+    asks: Written procedures cover changes, accountability, and testing before, during and after development.
     shown_by: [environments-governed, policies-activated-by-event, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, evidence-attached]
-    left_to: The rest of the quality management system is the provider's.
+    left_to: The provider must supply the rest of the quality management system.
   - id: Art.18
-    title: Documents are kept for ten years
-    asks: Documentation stays at the authorities' disposal for ten years.
-    left_to: Gatehouse deletes no events of its own accord; whoever runs it shows that they are kept that long.
+    title: Ten-year document retention
+    asks: Documentation remains available to the authorities for ten years.
+    left_to: Gatehouse never deletes audit events automatically. The operator must show that they are retained for ten years.
   - id: Art.19
-    title: Logs are kept for six months at least
-    asks: Automatically generated logs are kept for as long as the purpose needs, and six months at least.
+    title: Six-month log retention
+    asks: Automatically generated logs are retained as long as their purpose requires, and for at least six months.
     shown_by: [log-sealed, log-verified]
-    left_to: The system's own logs are kept where it runs.
+    left_to: The system's own logs are stored where the system runs, outside Gatehouse.

@@ -2,51 +2,51 @@ schema: gatehouse.controls/v1
 framework: dora
 title: DORA
 edition: Regulation (EU) 2022/2554, and its technical standards (EU) 2024/1774 (RTS)
-note: The articles that releases touch. Titles and questions are in our words; not legal advice.
+note: The articles related to releases. Titles and requirements are paraphrased. This is not legal advice.
 controls:
   - id: Art.5
-    title: Management answers for it
-    asks: The management body defines, approves and oversees how risks of technology are handled.
-    left_to: Minutes and decisions of the management body show it.
+    title: Management accountability
+    asks: The management body defines, approves and oversees ICT risk management.
+    left_to: The management body's minutes and decisions must provide the evidence.
   - id: Art.8
-    title: Systems and what they depend on are known
+    title: Identification of assets and dependencies
     asks: Functions, assets and dependencies are identified and kept up to date.
     shown_by: [environments-governed, evidence-attached]
-    left_to: Gatehouse knows what is released through it; the register of all assets is the organisation's.
+    left_to: Gatehouse records the releases that it manages. Your organization must maintain the full asset register.
   - id: Art.9(4)(c)
-    title: Rights are limited to what is needed
-    asks: Access is limited to what legitimate functions require, and rights are managed and reviewed.
+    title: Least privilege
+    asks: Access is limited to what legitimate functions require, and is managed and reviewed.
     shown_by: [roles-recorded, roles-given-by-others, leavers-hold-nothing, machines-sign-nothing, access-reviewed]
   - id: Art.9(4)(e)
-    title: Changes are managed
-    asks: Changes are recorded, tested, assessed, approved, carried out and verified in a controlled manner.
+    title: Change management
+    asks: Changes are recorded, tested, assessed, approved, implemented and verified in a controlled manner.
     shown_by: [reasons-given, approved-before-deployment, production-changes-approved, standard-changes, unprotected-production, makers-did-not-sign, gates-let-through, evidence-attached, tried-before-production, outcomes-recorded, digests-compared]
   - id: Art.10
-    title: Anomalies are detected
-    asks: There are ways to detect what is out of the ordinary, and they are tested.
+    title: Anomaly detection
+    asks: Mechanisms to detect anomalies are in place and are tested.
     shown_by: [refusals-recorded, alarms-answered, log-verified]
-    left_to: Detection in networks and hosts is shown by whoever runs it.
+    left_to: The infrastructure operator must provide evidence for detection on networks and hosts.
   - id: Art.12
-    title: Backups and recovery
-    asks: Data can be restored, and restoring is tried out.
-    left_to: Whoever runs the platform shows backups and trials of restoring.
+    title: Backup and recovery
+    asks: Data can be restored, and restores are tested.
+    left_to: The platform operator must provide evidence for backups and restore tests.
   - id: Art.17
-    title: Incidents are managed
+    title: Incident management
     asks: Incidents are recorded, classified, followed up and reported.
-    left_to: The incident process of the organisation shows it.
+    left_to: Your incident process must provide the evidence.
   - id: Art.28
-    title: Third parties are managed
-    asks: Risks that come with providers are known and handled.
-    left_to: The register of providers is the organisation's.
+    title: Third-party risk management
+    asks: Risks from service providers are identified and managed.
+    left_to: Your organization must maintain the register of providers.
   - id: RTS-12
     title: Logging
-    asks: Events are logged with enough detail, and logs are protected against tampering, deletion and access.
+    asks: Events are logged in sufficient detail, and logs are protected against tampering, deletion and unauthorized access.
     shown_by: [log-sealed, log-verified, log-witnessed, refusals-recorded]
   - id: RTS-17
-    title: Change management in detail
-    asks: Those who approve are independent of those who ask and carry out; there are tests, a way back, and rules for emergencies.
+    title: Change management procedures
+    asks: Approvers are independent of requesters and implementers. Procedures cover testing, rollback and emergency changes.
     shown_by: [requester-did-not-sign, makers-did-not-sign, policies-activated-by-others, gates-let-through, emergencies-reviewed]
   - id: RTS-21
-    title: Access in detail
-    asks: Rights follow need, duties are separated, and rights are reviewed at least once a year, for critical systems every six months.
+    title: Access control procedures
+    asks: Access is based on need, duties are separated, and access is reviewed at least yearly, or every six months for critical systems.
     shown_by: [access-reviewed, machines-sign-nothing, limited-roles-ended]

@@ -48,8 +48,8 @@ def declarations(changes: Sequence[RecordedChange], *, seed: str, at: str) -> di
                 {
                     "summary": "Audit log findings for the sampled changes.",
                     "assessor": "gatehouse",
-                    "map": [{"requirement": "change-management", "claims": [claim_ref], "conformance": conformance}
-                            for claim_ref, conformance in conformances],
+                    "map": [{"requirement": "change-management", "claims": [claim], "conformance": score}
+                            for claim, score in conformances],
                 }
             ],
             "claims": claims,

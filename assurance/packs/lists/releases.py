@@ -323,7 +323,7 @@ _COLUMNS: Final = {
     "size": "Size in bytes",
     "standard_change": "Y when the policy classified it as a standard change, which needs no approval",
     "state": "Current state",
-    "statement_digest": "SHA-256 of the approval statement: release, environment, target, policy, gates and kind",
+    "statement_digest": "Approval statement hash (release, environment, target, policy, gates, kind)",
     "summary": "Summary of the report",
     "tier": "Tier of the environment when the checkpoint was signed",
     "unsealed_events": (

@@ -5,11 +5,11 @@ const text = new TextEncoder();
 
 // ── bytes ──────────────────────────────────────────────────────────────────
 
-const bytesOf = (base64) => Uint8Array.from(atob(base64), (each) => each.charCodeAt(0));
-const hexOf = (bytes) => Array.from(bytes, (each) => each.toString(16).padStart(2, "0")).join("");
-const same = (one, other) => one.length === other.length && one.every((each, at) => each === other[at]);
+const decodeBase64 = (base64) => Uint8Array.from(atob(base64), (item) => item.charCodeAt(0));
+const toHex = (bytes) => Array.from(bytes, (item) => item.toString(16).padStart(2, "0")).join("");
+const bytesEqual = (one, other) => one.length === other.length && one.every((item, at) => item === other[at]);
 
-function joined(...parts) {
+function concatBytes(...parts) {
   const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
   let at = 0;
   for (const part of parts) {
@@ -20,50 +20,50 @@ function joined(...parts) {
 }
 
 async function sha256(...parts) {
-  return new Uint8Array(await crypto.subtle.digest("SHA-256", joined(...parts)));
+  return new Uint8Array(await crypto.subtle.digest("SHA-256", concatBytes(...parts)));
 }
 
-// ── the log's word: signed notes, inclusion proofs ─────────────────────────
+// ── checkpoint signatures and inclusion proofs ─────────────────────────────
 
-function noteOf(raw) {
+function parseNote(raw) {
   const at = raw.lastIndexOf("\n\n");
   const signatures = raw.slice(at + 2).trimEnd().split("\n").map((line) => {
     const [, name, data] = /^\u2014 (\S+) (\S+)$/.exec(line);
-    const bytes = bytesOf(data);
-    return { name, id: hexOf(bytes.slice(0, 4)), signature: bytes.slice(4) };
+    const bytes = decodeBase64(data);
+    return { name, id: toHex(bytes.slice(0, 4)), signature: bytes.slice(4) };
   });
   const body = raw.slice(0, at + 1);
   const [origin, size, root] = body.split("\n");
-  return { body, signatures, origin, size: BigInt(size), root: bytesOf(root) };
+  return { body, signatures, origin, size: BigInt(size), root: decodeBase64(root) };
 }
 
-async function keyOf(written) {
+async function parseKey(written) {
   const [name, id, ...rest] = written.split("+");
-  const data = bytesOf(rest.join("+"));
+  const data = decodeBase64(rest.join("+"));
   const digest = await sha256(text.encode(`${name}\n`), data);
-  if (hexOf(digest.slice(0, 4)) !== id) throw new Error(`The key ${name} has another hash.`);
+  if (toHex(digest.slice(0, 4)) !== id) throw new Error(`The key ${name} does not match its key ID.`);
   return { name, id, type: data[0], raw: data.slice(1) };
 }
 
 async function verifySignature(note) {
   for (const written of pack.keys) {
-    const key = await keyOf(written);
-    const made = note.signatures.find((each) => each.name === key.name && each.id === key.id);
-    if (!made || key.type !== 1) continue;
+    const key = await parseKey(written);
+    const signature = note.signatures.find((item) => item.name === key.name && item.id === key.id);
+    if (!signature || key.type !== 1) continue;
     const usable = await crypto.subtle.importKey("raw", key.raw, { name: "Ed25519" }, false, ["verify"]);
-    const holds = await crypto.subtle.verify({ name: "Ed25519" }, usable, made.signature, text.encode(note.body));
-    if (!holds) throw new Error("The log's signature is not over this checkpoint.");
+    const holds = await crypto.subtle.verify({ name: "Ed25519" }, usable, signature.signature, text.encode(note.body));
+    if (!holds) throw new Error("The checkpoint signature is invalid.");
     return `${key.name}+${key.id}`;
   }
-  throw new Error("No key that is here signed the checkpoint.");
+  throw new Error("The checkpoint is not signed by any key in this pack.");
 }
 
 const leafHash = (raw) => sha256(new Uint8Array([0]), raw);
 const nodeHash = (left, right) => sha256(new Uint8Array([1]), left, right);
 
 // RFC 9162, section 2.1.3.2.
-async function rootOf(index, size, leaf, path) {
-  if (index >= size) throw new Error("The tree has no such entry.");
+async function computeRoot(index, size, leaf, path) {
+  if (index >= size) throw new Error("The entry index is outside the tree.");
   let [here, last, node] = [index, size - 1n, leaf];
   for (const sibling of path) {
     if (last === 0n) throw new Error("The proof is too long.");
@@ -82,88 +82,88 @@ async function rootOf(index, size, leaf, path) {
 async function verifyEvent(event, note) {
   const lines = event.proof.split("\n");
   const index = BigInt(lines[1].slice("index ".length));
-  const root = await rootOf(index, note.size, await leafHash(text.encode(event.raw)), lines.slice(2).map(bytesOf));
-  if (!same(root, note.root)) throw new Error(`Entry ${index} is not in the log.`);
-  const promised = JSON.parse(event.raw).body.private ?? {};
+  const root = await computeRoot(index, note.size, await leafHash(text.encode(event.raw)), lines.slice(2).map(decodeBase64));
+  if (!bytesEqual(root, note.root)) throw new Error(`Entry ${index} is not in the log.`);
+  const commitments = JSON.parse(event.raw).body.private ?? {};
   for (const [field, [salt, value]] of Object.entries(event.disclosed)) {
-    const digest = await sha256(bytesOf(salt), text.encode(field), new Uint8Array([0]), text.encode(value));
+    const digest = await sha256(decodeBase64(salt), text.encode(field), new Uint8Array([0]), text.encode(value));
     const written = btoa(String.fromCharCode(...digest)).replaceAll("+", "-").replaceAll("/", "_").replace(/=+$/, "");
-    if (written !== promised[field]) throw new Error(`${field} of entry ${index} is not what was committed to.`);
+    if (written !== commitments[field]) throw new Error(`${field} of entry ${index} does not match its commitment.`);
   }
   return Object.keys(event.disclosed).length;
 }
 
-// Every change counts its own entries 1, 2, 3 …
-function verifyNumbers(sample) {
+// A change's entries must be numbered 1, 2, 3 … without gaps.
+function verifySequence(sample) {
   const stream = `change-request/${sample.label.slice(3)}`;
-  const numbers = sample.events.map((each) => JSON.parse(each.raw)).filter((each) => each.s === stream)
-    .map((each) => each.seq);
+  const numbers = sample.events.map((item) => JSON.parse(item.raw)).filter((item) => item.s === stream)
+    .map((item) => item.seq);
   if (!numbers.length || numbers.some((number, at) => number !== at + 1)) {
-    throw new Error(`${sample.label} does not count its entries from 1 without a gap.`);
+    throw new Error(`${sample.label} has a gap in its sequence numbers.`);
   }
 }
 
-async function verifyPage(say) {
-  const note = noteOf(pack.checkpoint);
-  say(true, `The checkpoint of ${note.origin} over ${note.size} entries is signed by ${await verifySignature(note)}.`);
+async function verifyPage(report) {
+  const note = parseNote(pack.checkpoint);
+  report(true, `The checkpoint of ${note.origin} with ${note.size} entries is signed by ${await verifySignature(note)}.`);
   let [entries, names] = [0, 0];
   for (const sample of pack.samples) {
-    verifyNumbers(sample);
+    verifySequence(sample);
     for (const event of sample.events) {
       names += await verifyEvent(event, note);
       entries += 1;
     }
   }
-  say(true, `${entries} entries are in the log, byte for byte; ${names} names and texts are those committed to.`);
+  report(true, `${entries} entries are included in the log. ${names} names and texts match their commitments.`);
 }
 
 // ── the folder against its manifest ────────────────────────────────────────
 
-const LARGEST = 1 << 30;
+const MAX_FILE_BYTES = 1 << 30;
 const UNLISTED = new Set(["MANIFEST.sha256", "MANIFEST.sha256.sig"]);
 
-async function verifyFolder(files, say) {
+async function verifyFolder(files, report) {
   const byName = new Map();
   for (const file of files) byName.set(file.webkitRelativePath.split("/").slice(1).join("/"), file);
   const manifest = byName.get("MANIFEST.sha256");
-  if (!manifest) throw new Error("There is no MANIFEST.sha256 in this folder.");
+  if (!manifest) throw new Error("MANIFEST.sha256 is missing from this folder.");
   const listed = new Map();
   for (const line of (await manifest.text()).trimEnd().split("\n")) listed.set(line.slice(66), line.slice(0, 64));
   let [checked, large] = [0, 0];
   for (const [name, digest] of listed) {
     const file = byName.get(name);
     if (!file) throw new Error(`${name} is missing.`);
-    if (file.size > LARGEST) {
+    if (file.size > MAX_FILE_BYTES) {
       large += 1;
       continue;
     }
-    const found = hexOf(new Uint8Array(await crypto.subtle.digest("SHA-256", await file.arrayBuffer())));
-    if (found !== digest) throw new Error(`${name} is not as the manifest says.`);
+    const found = toHex(new Uint8Array(await crypto.subtle.digest("SHA-256", await file.arrayBuffer())));
+    if (found !== digest) throw new Error(`${name} does not match the manifest.`);
     checked += 1;
   }
   for (const name of byName.keys()) {
     if (!listed.has(name) && !UNLISTED.has(name)) throw new Error(`${name} is not in the manifest.`);
   }
-  say(true, `${checked} files are as the manifest says.`);
-  if (large) say(false, `${large} files are too large for a browser: use sha256sum --check MANIFEST.sha256.`);
+  report(true, `${checked} files match the manifest.`);
+  if (large) report(false, `${large} files are too large for a browser: use sha256sum --check MANIFEST.sha256.`);
   const checkpoint = await byName.get("log/checkpoint").text();
-  if (checkpoint !== pack.checkpoint) throw new Error("log/checkpoint is not the one on this page.");
-  say(true, "The manifest's own signature is for OpenSSH to check: README.txt says how.");
+  if (checkpoint !== pack.checkpoint) throw new Error("log/checkpoint does not match the checkpoint on this page.");
+  report(true, "Use OpenSSH to verify the manifest signature. See README.txt.");
 }
 
 // ── the page ───────────────────────────────────────────────────────────────
 
-function element(name, content = "", look = "") {
-  const made = document.createElement(name);
-  made.textContent = content;
-  if (look) made.className = look;
-  return made;
+function element(name, content = "", className = "") {
+  const node = document.createElement(name);
+  node.textContent = content;
+  if (className) node.className = className;
+  return node;
 }
 
 function table(where, header, rows) {
   const place = document.getElementById(where);
   const head = place.appendChild(element("thead")).appendChild(element("tr"));
-  for (const each of header) head.appendChild(element("th", each)).scope = "col";
+  for (const item of header) head.appendChild(element("th", item)).scope = "col";
   const body = place.appendChild(element("tbody"));
   for (const row of rows) {
     const line = body.appendChild(element("tr"));
@@ -171,32 +171,32 @@ function table(where, header, rows) {
   }
 }
 
-function fact(list, name, value) {
+function addFact(list, name, value) {
   list.append(element("dt", name), element("dd", value, "mono"));
 }
 
-// Relative: opens beside this page once the pack is unpacked.
+// The link is relative, so it works once the pack is extracted.
 function link(path) {
-  const made = element("a", path, "mono");
-  made.href = path;
-  return made;
+  const node = element("a", path, "mono");
+  node.href = path;
+  return node;
 }
 
 function time(at) {
-  const made = element("time", `${at.slice(0, 10)} ${at.slice(11, 19)} UTC`);
-  made.dateTime = at;
-  return made;
+  const node = element("time", `${at.slice(0, 10)} ${at.slice(11, 19)} UTC`);
+  node.dateTime = at;
+  return node;
 }
 
-function told(holds) {
-  return holds === null ? "nothing to say" : holds ? "yes" : "NO";
+function formatResult(holds) {
+  return holds === null ? "not applicable" : holds ? "yes" : "NO";
 }
 
 function showSample(sample) {
   const box = element("details");
   box.append(element("summary", `${sample.title} (${sample.state.replaceAll("_", " ")})`));
-  box.append(element("p", `Every rule met before deployment: ${told(sample.approvedFirst)}. ` +
-    `Signed by others than who asked or sealed: ${told(sample.nobodyOwn)}.`));
+  box.append(element("p", `Approved before deployment: ${formatResult(sample.approvedFirst)}. ` +
+    `Approvers independent of the requester and release creator: ${formatResult(sample.nobodyOwn)}.`));
   const list = box.appendChild(element("ol", "", "events"));
   for (const event of sample.events) {
     const entry = JSON.parse(event.raw);
@@ -214,46 +214,46 @@ function showControl(control) {
   const name = control.control.split("/")[1];
   document.getElementById("control-title").textContent = `${control.framework} ${name}: ${control.title}`;
   document.getElementById("control-asks").textContent = control.asks;
-  if (control.left_to) document.getElementById("control-left").textContent = `Not shown by Gatehouse: ${control.left_to}`;
-  table("checks", ["Rule", "Counted", "Cases", "Exceptions"],
-    control.checks.map((each) => [each.title, each.counted, each.cases, each.exceptions]));
+  if (control.left_to) document.getElementById("control-left").textContent = `Not covered by Gatehouse: ${control.left_to}`;
+  table("checks", ["Check", "Record type", "Cases", "Exceptions"],
+    control.checks.map((item) => [item.title, item.counted, item.cases, item.exceptions]));
 }
 
 function show() {
   document.getElementById("sentence").textContent = pack.sentence;
   const facts = document.getElementById("log");
-  fact(facts, "Log", pack.about.log.origin);
-  fact(facts, "Entries", pack.about.log.size);
-  fact(facts, "Root", pack.about.log.root);
-  for (const key of pack.keys) fact(facts, "Key", key);
-  for (const stamp of pack.stamps) fact(facts, "Time stamp", stamp);
-  fact(facts, "Asked for", `${pack.about.requested_at} by ${pack.about.requested_by}`);
+  addFact(facts, "Log", pack.about.log.origin);
+  addFact(facts, "Entries", pack.about.log.size);
+  addFact(facts, "Root hash", pack.about.log.root);
+  for (const key of pack.keys) addFact(facts, "Key", key);
+  for (const stamp of pack.stamps) addFact(facts, "Timestamp", stamp);
+  addFact(facts, "Requested", `${pack.about.requested_at} by ${pack.about.requested_by}`);
   if (pack.control) showControl(pack.control);
-  table("compared", ["Comparison", "Expected", "Found", "Result"],
-    pack.compared.map((each) => [each.check, each.expected, each.actual, each.result]));
-  table("files", ["File", "What", "Rows"], pack.files.map((each) => [link(each.path), each.title, each.rows]));
+  table("compared", ["Comparison", "Expected", "Actual", "Result"],
+    pack.compared.map((item) => [item.check, item.expected, item.actual, item.result]));
+  table("files", ["File", "Description", "Rows"], pack.files.map((item) => [link(item.path), item.title, item.rows]));
   document.getElementById("samples-sentence").textContent =
-    `${pack.samples.length} of ${pack.all_samples} sampled changes are on this page; all are in samples/.`;
+    `${pack.samples.length} of ${pack.all_samples} sampled changes are shown here. All of them are in samples/.`;
   document.getElementById("samples").append(...pack.samples.map(showSample));
 }
 
 async function run(check) {
   const verdict = document.getElementById("verdict");
   const list = element("ul");
-  verdict.replaceChildren(element("p", "Checking …"), list);
-  const say = (holds, sentence) => list.append(element("li", sentence, holds ? "" : "bad"));
+  verdict.replaceChildren(element("p", "Verifying…"), list);
+  const report = (holds, sentence) => list.append(element("li", sentence, holds ? "" : "bad"));
   try {
-    await check(say);
-    verdict.firstChild.replaceWith(element("p", "Verified, as far as this page can.", "good"));
+    await check(report);
+    verdict.firstChild.replaceWith(element("p", "All browser checks passed.", "good"));
   } catch (error) {
     const unable = error.name === "NotSupportedError";
-    const what = unable ? "This browser cannot check Ed25519 signatures" : "Something is wrong";
-    verdict.firstChild.replaceWith(element("p", `${what}: ${error.message}`, "bad"));
+    const prefix = unable ? "This browser cannot check Ed25519 signatures" : "Verification failed";
+    verdict.firstChild.replaceWith(element("p", `${prefix}: ${error.message}`, "bad"));
   }
 }
 
 show();
 document.getElementById("verify").addEventListener("click", () => run(verifyPage));
 document.getElementById("folder").addEventListener("change", (event) => {
-  run((say) => verifyFolder(event.target.files, say));
+  run((report) => verifyFolder(event.target.files, report));
 });
