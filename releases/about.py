@@ -1,4 +1,4 @@
-"""Whether a report is about what it was sent for. Reports that name an image name it by its digest."""
+"""Check that a report describes the artifact version or release it was uploaded for, by image digest."""
 
 from collections.abc import Collection
 
@@ -10,38 +10,38 @@ from releases.parsers.image_index import ImageIndex
 _SHOWN = 19
 
 
-def refuse_another(about: ArtifactVersion | Release, named: Collection[str]) -> None:
-    """Refuse a report that names only digests of something else; one that names none is believed.
+def refuse_another(subject: ArtifactVersion | Release, report_digests: Collection[str]) -> None:
+    """Reject a report that names only other digests. A report that names no digest is accepted.
 
     Raises:
-        EvidenceRefused: with the digest that it names.
+        EvidenceRefused: the report describes something else.
     """
-    if not named:
+    if not report_digests:
         return
-    versions = _versions(about)
-    known = {each.digest for each in versions}
-    if known & set(named):
+    versions = _versions(subject)
+    own_digests = {version.digest for version in versions}
+    if own_digests & set(report_digests):
         return
-    # One platform's manifest belongs to the image whose index says so.
+    # A platform's manifest belongs to the image whose index lists it.
     indexes = Evidence.objects.about_content(version.pk for version in versions).filter(
         kind=ImageIndex.kind
     )
-    known |= {digest for each in indexes for digest in each.facts["digests"]}
-    if known & set(named):
+    own_digests |= {digest for index in indexes for digest in index.facts["digests"]}
+    if own_digests & set(report_digests):
         return
-    other, *more = sorted(named)
+    other, *more = sorted(report_digests)
     others = f" and {len(more)} more" if more else ""
     own = f" ({versions[0].digest[:_SHOWN]}…)" if len(versions) == 1 else ""
-    said = f"The report is about {other[:_SHOWN]}…{others}, and not about {about}{own}."
-    if any(each.artifact.kind == ArtifactKind.IMAGE for each in versions):
-        index = f"the image's index first, as evidence of kind {ImageIndex.kind}"
-        said += f" If that is one platform of it, send {index}."
-    raise EvidenceRefused.of("file", said)
+    message = f"The report describes {other[:_SHOWN]}…{others}, not {subject}{own}."
+    if any(version.artifact.kind == ArtifactKind.IMAGE for version in versions):
+        index = f"the image index first, as evidence of kind {ImageIndex.kind}"
+        message += f" If that digest is one platform of the image, upload {index}."
+    raise EvidenceRefused.of("file", message)
 
 
-def _versions(about: ArtifactVersion | Release) -> list[ArtifactVersion]:
-    if isinstance(about, ArtifactVersion):
-        return [about]
+def _versions(subject: ArtifactVersion | Release) -> list[ArtifactVersion]:
+    if isinstance(subject, ArtifactVersion):
+        return [subject]
     return [
-        item.artifact_version for item in about.items.select_related("artifact_version__artifact")
+        item.artifact_version for item in subject.items.select_related("artifact_version__artifact")
     ]

@@ -1,4 +1,4 @@
-"""The decision: evidence, policy, releases, change requests, approvals."""
+"""Evidence, policies, releases, change requests and approvals."""
 
 from django.apps import AppConfig
 
@@ -8,7 +8,7 @@ class ReleasesConfig(AppConfig):
     verbose_name = "Releases"
 
     def ready(self) -> None:
-        """Let gates and pages know the kinds of evidence that were made on a page."""
+        """Register the lookup for custom evidence kinds."""
         from releases.custom_kinds import remembered  # noqa: PLC0415 -- models are there only now
         from releases.parsers.known import look_elsewhere  # noqa: PLC0415 -- the same
 

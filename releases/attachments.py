@@ -1,4 +1,4 @@
-"""The bytes of reports."""
+"""Access to the original files of reports."""
 
 from typing import IO
 
@@ -8,19 +8,19 @@ from releases.storage import open_bytes
 
 
 def open_report(evidence: Evidence) -> IO[bytes]:
-    """Open the raw bytes of a report.
+    """Open the original file of a report.
 
     Raises:
-        EvidenceLost: they were removed when their time was over, or are lost.
+        EvidenceLost: the file was never stored, was deleted by the retention policy, or is missing.
     """
     if not evidence.is_kept:
         raise EvidenceLost(
-            "Reports like this one may hold secrets, so their bytes are not kept. Whoever has the file can "
-            f"show that it is the one: its SHA-256 is {evidence.sha256}."
+            "The original file is not stored because reports of this kind may contain secrets. "
+            f"To verify a copy, compare its SHA-256 with {evidence.sha256}."
         )
     if evidence.pruned_at and not Evidence.objects.filter(sha256=evidence.sha256, pruned_at=None):
         raise EvidenceLost(
-            f"The report was removed on {evidence.pruned_at:%d %B %Y}, when the time for which reports are "
-            f"kept was over. Its facts and its SHA-256, {evidence.sha256}, stay on record."
+            f"The file was deleted on {evidence.pruned_at:%d %B %Y}, at the end of its retention "
+            f"period. Its parsed results and SHA-256 ({evidence.sha256}) are still on record."
         )
     return open_bytes(evidence.sha256)

@@ -1,8 +1,8 @@
-"""Who wrote what a release brings to an environment, commit by commit since what runs there.
+"""Find the authors of every commit that a release adds to an environment.
 
-A version names its authors since the release before it. When that one was skipped, its commits reach the
-environment now, and so do those of every version that was skipped before. The way back is told by CI, which
-names the commit since which it counted; where it does not, the version that was registered before is taken.
+A version lists its authors since the previous version. If earlier versions were never deployed to
+the environment, their commits are deployed now too. The previous version is the one with the base
+commit that CI reported or, without one, the version registered before.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -46,15 +46,16 @@ _KINDS: Final = {
 
 @dataclass(frozen=True)
 class Authors:
-    """Who wrote what is in the release: accounts we know, and what could not be matched.
+    """The authors of a release, matched to user accounts.
 
     Attributes:
-        known: account → what they did.
-        unknown: a sentence each.
-        has_former_authors: whether authors without an account were ignored, because all their commits
-            precede the repository's starting commit.
-        known_before, unknown_before: the same as it was found when fewer were taken for authors: only those
-            of the release's own versions, by the very words of CI. What was signed then goes on standing.
+        known: user ID → description of the contribution.
+        unknown: one message per author without an account.
+        has_former_authors: whether authors without an account were ignored, because all their
+            commits precede the repository's starting commit.
+        known_before, unknown_before: the same under the legacy rule, which considered only the
+            release's own versions and the exact names from CI. Approvals given under that rule stay
+            valid.
     """
 
     known: Mapping[int, str]
@@ -64,13 +65,13 @@ class Authors:
     has_former_authors: bool = False
 
     def as_before(self) -> "Authors":
-        """Return what the gate said then."""
+        """Return the authors according to the legacy rule."""
         return Authors(self.known, self.unknown_before)
 
 
 @dataclass(frozen=True)
 class Credit:
-    """An author of a version; None where it names nobody, a number where an account spoke for others."""
+    """An author of a version: None if it lists none, or the ID of the user who declared the authors."""
 
     author: Author
     version: str
@@ -79,50 +80,57 @@ class Credit:
 
 
 def brought_along(steps: Iterable[Step]) -> list[Credit]:
-    """Return who wrote the versions that were skipped there and arrive with the release; one query."""
+    """Return the authors of skipped versions that the release includes; one query."""
     built = [step for step in steps if step.to.artifact.kind not in TRAINED]
     if not built:
         return []
     names = {step.to.pk: step.to.artifact.name for step in built}
-    asked = {
+    params = {
         "ours": list(names),
         "theirs": [_where_it_stands(step) for step in built],
         "furthest": None,
     }
     return [
         Credit(orjson.loads(author) if author else None, f"{names[to]} {label}", comes_along=True)
-        for to, label, author in rows_of(_NEW_THERE, asked)
+        for to, label, author in rows_of(_NEW_THERE, params)
     ]
 
 
 def _where_it_stands(step: Step) -> int | None:
-    """Return the version that runs there for certain."""
-    certain = next((each.version for each in step.present if each.is_certain), None)
+    """Return the ID of the version that is known to be deployed."""
+    certain = next((deployed.version for deployed in step.present if deployed.is_certain), None)
     if certain is not None and certain.digest == step.to.digest:
         return step.to.pk
     return certain.pk if certain else None
 
 
-def authors_of(versions: Iterable[ArtifactVersion], along: Sequence[Credit] = ()) -> Authors:
-    """Match the authors with accounts by e-mail and login; two queries.
+def authors_of(
+    versions: Iterable[ArtifactVersion], skipped_credits: Sequence[Credit] = ()
+) -> Authors:
+    """Match the authors to accounts by email and login; two queries.
 
-    A version without any author has an unknown one: silence is not nobody.
+    A version that lists no author counts as having an unknown one.
     """
-    credited = [*(credit for version in versions for credit in _credits_of(version)), *along]
+    credited = [
+        *(credit for version in versions for credit in _credits_of(version)),
+        *skipped_credits,
+    ]
     accounts = _accounts_by_name({name for credit in credited for name in _names(credit.author)})
     known: dict[int, str] = {}
     for credit in credited:
-        if (person := _person(credit, accounts)) is not None:
-            known.setdefault(person, _part_in(credit))
+        if (user_id := _person(credit, accounts)) is not None:
+            known.setdefault(user_id, _part_in(credit))
     unmatched = [credit for credit in credited if _person(credit, accounts) is None]
     own = [credit for credit in credited if not credit.comes_along]
-    plain = [credit for credit in own if _is_plain(credit, accounts)]
+    exact = [credit for credit in own if _is_plain(credit, accounts)]
     return Authors(
         known=known,
-        unknown=tuple(_nobody_known(each) for each in unmatched if not _is_before_start(each)),
+        unknown=tuple(
+            _nobody_known(credit) for credit in unmatched if not _is_before_start(credit)
+        ),
         has_former_authors=any(map(_is_before_start, unmatched)),
-        known_before=frozenset(_person(each, accounts) or 0 for each in plain),
-        unknown_before=tuple(_nobody_known(each) for each in own if each not in plain),
+        known_before=frozenset(_person(credit, accounts) or 0 for credit in exact),
+        unknown_before=tuple(_nobody_known(credit) for credit in own if credit not in exact),
     )
 
 
@@ -146,7 +154,7 @@ def _person(credit: Credit, accounts: Mapping[Name, int]) -> int | None:
 
 
 def _is_plain(credit: Credit, accounts: Mapping[Name, int]) -> bool:
-    """Return whether the author is known by the very words that CI used."""
+    """Return whether the name from CI matches an account without normalization."""
     if not isinstance(credit.author, Mapping):
         return False
     return any(
@@ -156,21 +164,23 @@ def _is_plain(credit: Credit, accounts: Mapping[Name, int]) -> bool:
 
 
 def _part_in(credit: Credit) -> str:
-    along = ", which comes along" if credit.comes_along else ""
+    suffix = " (an included earlier version)" if credit.comes_along else ""
     if isinstance(credit.author, int):
-        return f"said who wrote {credit.version}{along}"
-    deed = "trained or registered" if credit.was_trained else "wrote a commit of"
-    return f"{deed} {credit.version}{along}"
+        return f"declared the authors of {credit.version}{suffix}"
+    action = "trained or registered" if credit.was_trained else "authored a commit in"
+    return f"{action} {credit.version}{suffix}"
 
 
 def _nobody_known(credit: Credit) -> str:
-    version = f"{credit.version}, which comes along," if credit.comes_along else credit.version
+    version = (
+        f"{credit.version} (an included earlier version)" if credit.comes_along else credit.version
+    )
     if not isinstance(credit.author, Mapping):
-        return f"{version} names no author"
-    deed = "was made by the MLflow user" if _is_of_mlflow(credit.author) else "has a commit by"
+        return f"{version} lists no author"
+    action = "was created by the MLflow user" if _is_of_mlflow(credit.author) else "has a commit by"
     parts = (credit.author.get(part) for part in ("email", "login", MLFLOW, "name"))
-    shown = next((part for part in parts if part), "somebody unnamed")
-    return f"{version} {deed} {shown}, who has no account here"
+    display_name = next((part for part in parts if part), "an unnamed author")
+    return f"{version} {action} {display_name}, who has no Gatehouse account"
 
 
 def _is_of_mlflow(author: Author) -> bool:
@@ -187,7 +197,7 @@ def _names(author: Author) -> list[Name]:
 
 
 def _accounts_by_name(names: set[Name]) -> dict[Name, int]:
-    """Return (kind, lower-case name) → account id. An account's own address counts too."""
+    """Return (kind, lowercase name) → user ID. An account's own email address counts too."""
     if not names:
         return {}
     values = [value for _, value in names]

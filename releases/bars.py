@@ -1,4 +1,4 @@
-"""What of a release is barred: by the digest of its content or of a version in it. Names do not count."""
+"""Find quarantines on a release, by its content digest or the digests of its versions, never by name."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -10,12 +10,12 @@ from catalog.models import ArtifactVersion, Bar
 from releases.errors import Barred
 from releases.models import Release, ReleaseItem
 
-IS_BARRED: Final = "is barred"
+IS_BARRED: Final = "is quarantined"
 
 
 @dataclass(frozen=True)
 class BarOn:
-    """A bar, and what it is on in this release."""
+    """A quarantine and the part of a release that it matches."""
 
     what: str
     bar: Bar
@@ -24,14 +24,14 @@ class BarOn:
 
     @property
     def plain(self) -> str:
-        """The sentence without anything that somebody typed, for the log."""
+        """The message without user-entered text, for the audit log."""
         is_foreign = self.bar.project_id != self.project_id
         known_as = "" if self._is_its_name or is_foreign else f", as {self.bar.label}"
         return f"{self.what} {IS_BARRED}{known_as}"
 
     @property
     def sentence(self) -> str:
-        """What people read."""
+        """The message shown to users, including the reason."""
         return f"{self.plain}: {self.bar.reason}"
 
     @property
@@ -40,62 +40,70 @@ class BarOn:
 
 
 def bars_on(release: Release, versions: Sequence[ArtifactVersion]) -> list[BarOn]:
-    """Return every bar on the release, also the lifted ones, oldest first; one query."""
+    """Return all quarantines on the release, including removed ones, oldest first; one query."""
     names = {version.digest: str(version) for version in versions}
     names[release.content_digest] = f"Release {release.version}"
-    found = Bar.objects.on(names.keys(), release.project_id).order_by("pk")
-    return [BarOn(names[each.digest], each, release.project_id) for each in found]
+    quarantines = Bar.objects.on(names.keys(), release.project_id).order_by("pk")
+    return [
+        BarOn(names[quarantine.digest], quarantine, release.project_id)
+        for quarantine in quarantines
+    ]
 
 
 def bars_on_version(version: ArtifactVersion) -> list[BarOn]:
-    """Return the bars that stand on one version; one query."""
-    found = Bar.objects.standing().on([version.digest], version.artifact.project_id)
-    return [BarOn(str(version), each, version.artifact.project_id) for each in found.order_by("pk")]
+    """Return the active quarantines on one version; one query."""
+    quarantines = Bar.objects.standing().on([version.digest], version.artifact.project_id)
+    return [
+        BarOn(str(version), quarantine, version.artifact.project_id)
+        for quarantine in quarantines.order_by("pk")
+    ]
 
 
 def standing(bars: Sequence[BarOn]) -> list[BarOn]:
-    """Return those that nobody has lifted."""
-    return [each for each in bars if each.bar.lifted_at is None]
+    """Return the quarantines that have not been removed."""
+    return [bar for bar in bars if bar.bar.lifted_at is None]
 
 
 def refuse_barred(release: Release) -> None:
-    """Refuse to go on with a release that is barred; two queries.
+    """Reject a release with quarantined content; two queries.
 
     Raises:
-        Barred: says what in it, and why.
+        Barred: names the content and the reason.
     """
     versions = release.artifact_versions.select_related("artifact")
-    in_force = standing(bars_on(release, list(versions)))
-    if in_force:
+    active = standing(bars_on(release, list(versions)))
+    if active:
         raise Barred(
-            " ".join(each.sentence for each in in_force),
-            extra={"bars": [each.bar.pk for each in in_force]},
+            " ".join(match.sentence for match in active),
+            extra={"bars": [match.bar.pk for match in active]},
         )
 
 
 def is_barred(release: str = "") -> Expression:
-    """Return the condition that a release is barred, for a queryset.
+    """Return a query expression that is true for quarantined releases.
 
     Args:
-        release: the way to it from the queryset's rows, such as ``change_request__release__``.
+        release: the lookup prefix from the queryset's model, such as ``change_request__release__``.
     """
     project = OuterRef(f"{release}project")
     on_content = _standing_on(OuterRef(f"{release}content_digest"), project)
-    # From the few items to their bars: there may be many bars.
-    in_it = ReleaseItem.objects.filter(
+    # Start from the release's few items, because there may be many quarantines.
+    quarantined_items = ReleaseItem.objects.filter(
         _standing_on(OuterRef("artifact_version__digest"), OuterRef(project)),
         release=OuterRef(f"{release}pk"),
     )
-    return ExpressionWrapper(Q(on_content) | Q(Exists(in_it)), output_field=BooleanField())
+    return ExpressionWrapper(
+        Q(on_content) | Q(Exists(quarantined_items)), output_field=BooleanField()
+    )
 
 
 def _standing_on(digest: OuterRef, project: OuterRef) -> Exists:
-    holds = Q(everywhere=True) | Q(project=project)
-    return Exists(Bar.objects.standing().filter(holds, digest=digest))
+    in_scope = Q(everywhere=True) | Q(project=project)
+    return Exists(Bar.objects.standing().filter(in_scope, digest=digest))
 
 
 def containing(digest: str) -> Q:
-    """Return which change requests would put this content somewhere."""
+    """Return a filter for the change requests whose release has or contains the digest."""
     items = ReleaseItem.objects.filter(artifact_version__digest=digest)
     releases = Release.objects.filter(Q(content_digest=digest) | Q(pk__in=items.values("release")))
     return Q(release__in=releases.values("pk"))

@@ -1,4 +1,4 @@
-"""Bars on the page of a model version (settings.MODEL_VERSION_SECTIONS)."""
+"""The quarantine section of the model version page (settings.MODEL_VERSION_SECTIONS)."""
 
 from catalog.models import User
 from models_registry.models import ModelVersion
@@ -7,7 +7,7 @@ from releases.bars import bars_on_version
 
 
 def bars_section(version: ModelVersion, _caller: User) -> Section | None:
-    """Return the bars that stand on it; None before its digest is known."""
+    """Return the section with the version's active quarantines; None until its digest is known."""
     artifact_version = version.artifact_version
     if artifact_version is None:
         return None

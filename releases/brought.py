@@ -1,4 +1,4 @@
-"""What a version brings where another one runs: itself, and the versions that were skipped."""
+"""SQL for the versions that a deployment includes: the version itself and any skipped earlier ones."""
 
 from typing import Final
 
@@ -6,9 +6,10 @@ from catalog.models import ArtifactKind
 from catalog.models.artifact import FROM_THE_BEGINNING
 
 TRAINED: Final = frozenset({ArtifactKind.MODEL, ArtifactKind.DATASET})
-"""A new one does not contain the one before."""
+"""Artifact kinds whose new version does not include the previous one."""
 
-# Both lines are followed back, always from the later one, until they meet: what is only on ours is new there.
+# Walk both histories back, always from the later version, until they meet. Versions only on ours
+# are new.
 BROUGHT: Final = f"""line AS (
     SELECT ours AS item, ours, theirs, 0 AS steps
     FROM unnest(%(ours)s::bigint[], %(theirs)s::bigint[]) AS asked (ours, theirs)
@@ -35,6 +36,7 @@ BROUGHT: Final = f"""line AS (
 ), brought AS (
     SELECT DISTINCT item, ours AS id FROM line WHERE ours > coalesce(theirs, 0)
 )"""  # noqa: S608 -- composed of constants
-"""For ``WITH RECURSIVE``: ``brought (item, id)``, what each of ``ours`` brings where ``theirs`` runs.
+"""For ``WITH RECURSIVE``: ``brought (item, id)``, the versions each of ``ours`` adds over ``theirs``.
 
-``furthest`` says how many versions are looked at for each, the newest; None: all."""
+``furthest`` limits the walk to that many of the newest versions per item; None means no limit.
+"""

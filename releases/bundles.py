@@ -1,4 +1,4 @@
-"""Bundles: releases that hold images and models together."""
+"""Bundles: releases that contain both images and models."""
 
 from collections.abc import Iterable
 
@@ -6,18 +6,19 @@ from catalog.models import ArtifactKind, ArtifactVersion
 
 
 def bundle_words(versions: Iterable[ArtifactVersion]) -> str:
-    """Return what is said of a release with images and models; empty if it is none.
+    """Describe a release that has images and models; return an empty string for any other.
 
-    A bundle is one release like any other: one statement is signed, gates look at each item that their
-    kinds name, and a carry-out puts back what it applied when one of the items fails.
+    A bundle is an ordinary release: it has one approval statement, gates check each item they apply
+    to, and a deployment rolls back if any item fails.
     """
     kinds = [version.artifact.kind for version in versions]
     images, models = kinds.count(ArtifactKind.IMAGE), kinds.count(ArtifactKind.MODEL)
     if not images or not models:
         return ""
     return (
-        f"A bundle: {_counted(images, 'image')} and {_counted(models, 'model')}, asked for, signed and "
-        "deployed as one. Where all of them are bound, all are deployed or none."
+        f"Bundle of {_counted(images, 'image')} and {_counted(models, 'model')}, requested, "
+        "approved and deployed together. If all of them are bound to the target, either all are "
+        "deployed or none."
     )
 
 

@@ -1,4 +1,4 @@
-"""Would this go? The evaluation of a change request that nobody has made; nothing is written."""
+"""Dry run: evaluate a change request without creating it. Nothing is written."""
 
 from collections.abc import Sequence
 from datetime import datetime
@@ -13,7 +13,7 @@ from releases.models import ChangeKind, ChangeRequest, Release, ReleaseItem
 from releases.states import ChangeRequestState
 
 _NOBODYS = 0
-"""The key of what is not there: no row has it."""
+"""A primary key that no row has."""
 
 
 def would_go(
@@ -24,15 +24,15 @@ def would_go(
     not_before: datetime | None = None,
     by: User,
 ) -> Evaluation:
-    """Evaluate a request as if ``by`` had asked for it now.
+    """Evaluate a change request as if ``by`` had submitted it now.
 
     Args:
-        content: a release, or ids of artifact versions that ``by`` would seal as one.
-        not_before: the earliest start, if they named one.
+        content: a release, or the IDs of the artifact versions for a new release.
+        not_before: the earliest start, if any.
 
     Raises:
-        ReleaseRefused: these versions make no release.
-        WrongMoment: the environment was retired.
+        ReleaseRefused: the versions do not form a valid release.
+        WrongMoment: the environment is retired.
     """
     check_in_use(environment)
     now = timezone.now()
@@ -44,11 +44,11 @@ def would_go(
         release = Release(
             pk=_NOBODYS,
             project=environment.project,
-            version="(not sealed)",
+            version="(not created yet)",
             content_digest=content_digest(versions),
             sealed_by=by,
         )
-        items = [ReleaseItem(release=release, artifact_version=each) for each in versions]
+        items = [ReleaseItem(release=release, artifact_version=version) for version in versions]
     request = ChangeRequest(
         number=_NOBODYS,
         project=environment.project,

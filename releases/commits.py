@@ -1,4 +1,4 @@
-"""The commits between what runs in an environment and what would run there."""
+"""The commits between the versions deployed in an environment and those in a release."""
 
 import re
 from collections.abc import Iterable, Mapping
@@ -13,7 +13,7 @@ from catalog.statement import rows_of
 from releases.brought import BROUGHT
 
 MOST_VERSIONS: Final = 100
-"""So many skipped versions are looked at, the newest."""
+"""Only this many of the newest skipped versions are read."""
 
 _COMMITS: Final = f"""
 WITH RECURSIVE {BROUGHT}
@@ -28,7 +28,7 @@ _MENTIONED: Final = re.compile(r"(?<![\w&])#(\d{1,9})\b")
 
 @dataclass
 class Commit:
-    """One commit, with the artifacts that bring it."""
+    """A commit and the artifacts that include it."""
 
     id: str
     title: str
@@ -37,32 +37,32 @@ class Commit:
 
     @property
     def short(self) -> str:
-        """Its name as people quote it."""
+        """The abbreviated hash."""
         return self.id[:8]
 
     @property
     def url(self) -> str:
-        """Where the forge shows it, if its address is known."""
+        """The commit's page at the Git provider; empty if the repository URL is unknown."""
         return _at(self.repository, f"commit/{quote(self.id, safe='')}")
 
     @property
     def words(self) -> list[tuple[str, str]]:
-        """The title in parts, each with where it leads: a number such as #12 to its pull request or issue."""
+        """The title as (text, URL) parts. A number such as #12 links to its pull request or issue."""
         parts, end = [], 0
-        for found in _MENTIONED.finditer(self.title):
-            parts.append((self.title[end : found.start()], ""))
-            parts.append((found[0], _at(self.repository, f"issues/{found[1]}")))
-            end = found.end()
+        for match in _MENTIONED.finditer(self.title):
+            parts.append((self.title[end : match.start()], ""))
+            parts.append((match[0], _at(self.repository, f"issues/{match[1]}")))
+            end = match.end()
         return [*parts, (self.title[end:], "")]
 
 
 @dataclass(frozen=True)
 class Reference:
-    """A pull request or a ticket that commits belong to, as the forge names it.
+    """A pull request or ticket that commits belong to, as reported by the Git provider.
 
     Attributes:
-        name: as people quote it, such as ``#12``.
-        kind: what it is, in a word or two.
+        name: the short reference, such as ``#12``.
+        kind: the type of reference, in one or two words.
     """
 
     name: str
@@ -73,13 +73,13 @@ class Reference:
 
 @dataclass
 class Commits:
-    """What a release brings and takes back.
+    """The commits that a release adds and reverts.
 
     Attributes:
-        merged: the pull requests by which the new ones arrived, as far as a forge told.
-        tickets: what these name.
-        unlisted: artifacts of which CI has not told the commits.
-        notes: what a forge could not tell, each a sentence.
+        merged: the pull requests of the new commits, if the Git provider reported them.
+        tickets: the tickets that those pull requests reference.
+        unlisted: artifacts whose commits CI did not report.
+        notes: messages about data that the Git provider could not supply.
     """
 
     new: list[Commit] = field(default_factory=list)
@@ -91,52 +91,60 @@ class Commits:
 
 
 def commits_between(steps: Iterable[tuple[ArtifactVersion, int | None]]) -> Commits:
-    """Return them for versions that would run, each with the id of the one that runs there now; one query."""
-    pairs = [(version, runs) for version, runs in steps if version.pk != runs]
+    """Return the commits for pairs of (new version, ID of the deployed version); one query."""
+    pairs = [(version, deployed_id) for version, deployed_id in steps if version.pk != deployed_id]
     if not pairs:
         return Commits()
-    ours = [version.pk for version, _ in pairs] + [runs for _, runs in pairs if runs]
-    theirs = [runs for _, runs in pairs] + [version.pk for version, runs in pairs if runs]
+    ours = [version.pk for version, _ in pairs] + [
+        deployed_id for _, deployed_id in pairs if deployed_id
+    ]
+    theirs = [deployed_id for _, deployed_id in pairs] + [
+        version.pk for version, deployed_id in pairs if deployed_id
+    ]
     names = {version.pk: version.artifact.name for version, _ in pairs}
-    back = {runs: version.artifact.name for version, runs in pairs if runs}
-    found = Commits()
+    deployed_names = {
+        deployed_id: version.artifact.name for version, deployed_id in pairs if deployed_id
+    }
+    commits = Commits()
     new: dict[str, Commit] = {}
     taken_back: dict[str, Commit] = {}
-    asked = {"ours": ours, "theirs": theirs, "furthest": MOST_VERSIONS}
-    for item, _, repository, listed in rows_of(_COMMITS, asked):
-        name = names.get(item) or back[item]
-        if listed is None:
-            found.unlisted += [name] if item in names and name not in found.unlisted else []
+    params = {"ours": ours, "theirs": theirs, "furthest": MOST_VERSIONS}
+    for item, _, repository, commit_list in rows_of(_COMMITS, params):
+        name = names.get(item) or deployed_names[item]
+        if commit_list is None:
+            commits.unlisted += [name] if item in names and name not in commits.unlisted else []
         else:
-            _collect(new if item in names else taken_back, orjson.loads(listed), repository, name)
-    found.new = list(new.values())
-    found.taken_back = [each for key, each in taken_back.items() if key not in new]
-    return found
+            _collect(
+                new if item in names else taken_back, orjson.loads(commit_list), repository, name
+            )
+    commits.new = list(new.values())
+    commits.taken_back = [commit for key, commit in taken_back.items() if key not in new]
+    return commits
 
 
 def _collect(
-    found: dict[str, Commit], listed: Iterable[Mapping[str, str]], repository: str, name: str
+    commits: dict[str, Commit], commit_list: Iterable[Mapping[str, str]], repository: str, name: str
 ) -> None:
-    for each in listed:
-        commit = found.setdefault(each["id"], Commit(each["id"], each["title"], repository))
+    for entry in commit_list:
+        commit = commits.setdefault(entry["id"], Commit(entry["id"], entry["title"], repository))
         if name not in commit.artifacts:
             commit.artifacts.append(name)
 
 
 def _at(repository: str, path: str) -> str:
-    """Return the address of something in a repository, as GitHub, GitLab, Gitea and Forgejo form it."""
-    home = home_of(repository)
-    if not home:
+    """Return a URL inside a repository, in the form used by GitHub, GitLab, Gitea and Forgejo."""
+    base_url = home_of(repository)
+    if not base_url:
         return ""
-    return f"{home}/-/{path}" if "gitlab" in urlsplit(home).netloc else f"{home}/{path}"
+    return f"{base_url}/-/{path}" if "gitlab" in urlsplit(base_url).netloc else f"{base_url}/{path}"
 
 
 def home_of(repository: str) -> str:
-    """Return the page of a repository, whichever of its addresses is given; empty if that is none."""
-    if found := _SSH.fullmatch(repository):
-        repository = f"https://{found[1]}/{found[2]}"
-    address = urlsplit(repository)
-    if address.scheme not in {"http", "https"} or not address.hostname:
+    """Return a repository's web URL from any of its remote URLs; empty if the URL is invalid."""
+    if match := _SSH.fullmatch(repository):
+        repository = f"https://{match[1]}/{match[2]}"
+    url = urlsplit(repository)
+    if url.scheme not in {"http", "https"} or not url.hostname:
         return ""
-    host = address.netloc.rpartition("@")[2]  # without a password that somebody left there
-    return f"{address.scheme}://{host}{address.path.rstrip('/').removesuffix('.git')}"
+    host = url.netloc.rpartition("@")[2]  # strip credentials
+    return f"{url.scheme}://{host}{url.path.rstrip('/').removesuffix('.git')}"

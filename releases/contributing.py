@@ -1,4 +1,4 @@
-"""Keep who contributed to a change request, as its last evaluation found them."""
+"""Store the contributors of a change request, as found by its last evaluation."""
 
 from typing import Final
 
@@ -19,7 +19,7 @@ ON CONFLICT DO NOTHING
 
 
 def keep_contributors(change_request: ChangeRequest, evaluation: Evaluation) -> None:
-    """Bring them up to date, inside the caller's transaction; one statement."""
-    people = {*evaluation.involvement.direct, *evaluation.authors.known}
+    """Update the contributors in the caller's transaction; one query."""
+    user_ids = {*evaluation.involvement.direct, *evaluation.authors.known}
     with connection.cursor() as cursor:
-        cursor.execute(_KEEP, {"number": change_request.pk, "people": sorted(people)})
+        cursor.execute(_KEEP, {"number": change_request.pk, "people": sorted(user_ids)})

@@ -1,4 +1,4 @@
-"""Kinds of evidence that were made on a page, beside those of the settings."""
+"""Look up custom evidence kinds, which users define in the UI, alongside the installed ones."""
 
 from functools import lru_cache
 from time import monotonic
@@ -10,27 +10,27 @@ from releases.parsers.kind import Kind
 from releases.parsers.known import kind_to_send, kinds_to_send
 
 _REMEMBERED: Final = 60
-"""Seconds for which gates may know a kind by its former title."""
+"""How long gates may use a cached definition, in seconds."""
 
 
 def custom_kinds() -> tuple[Kind, ...]:
-    """Return the newest version of each; one query."""
+    """Return the newest version of each custom kind; one query."""
     newest = CustomKind.objects.order_by("name", "-version").distinct("name")
-    return tuple(Custom(each.definition, each.version) for each in newest)
+    return tuple(Custom(kind.definition, kind.version) for kind in newest)
 
 
 def every_kind() -> tuple[Kind, ...]:
-    """Return all kinds as which reports may be sent; one query."""
+    """Return all kinds that can be uploaded; one query."""
     return (*kinds_to_send(), *custom_kinds())
 
 
 def kind_sent_as(name: str) -> Kind:
-    """Return the kind as it is now; raise EvidenceRejected where there is none of that name."""
+    """Return the current definition of a kind; raise EvidenceRejected if the name is unknown."""
     return _newest(name) or kind_to_send(name)
 
 
 def remembered(name: str) -> Kind | None:
-    """Return the kind as it was within the last minute, so that gates do not ask the database for each."""
+    """Return a custom kind from a one-minute cache, so that gates do not query for it every time."""
     return _within(name, int(monotonic() / _REMEMBERED))
 
 
@@ -40,7 +40,7 @@ def _within(name: str, _minute: int) -> Kind | None:
 
 
 def _newest(name: str) -> Kind | None:
-    if any(name == each.kind for each in kinds_to_send()):
+    if any(name == kind.kind for kind in kinds_to_send()):
         return None
     newest = CustomKind.objects.filter(name=name).order_by("-version").first()
     return Custom(newest.definition, newest.version) if newest else None

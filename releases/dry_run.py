@@ -1,11 +1,12 @@
-"""What an environment's target said when it was asked, without effect, whether it would take a change.
+"""The result of a dry run of a change request against the environment's deployment target.
 
-A worker asks, since a cluster may not answer (``deployments.dry_run``). The answer stands on the change
-request, with the target as it was then: another target is asked again before anybody else is asked to sign.
+A worker runs it, because a cluster may not respond (``deployments.dry_run``). The result is stored
+on the change request with a digest of the target; if the target changes, the dry run is repeated
+before approvals are requested.
 
-When nobody could ask, a promotion waits for the answer: nobody signs what nobody tried. A rollback and an
-emergency change do not wait, since they are asked for while things are broken, and the plan of the carry-out
-tries the same again before anything is changed.
+If the target is unreachable, a promotion waits, so that nothing untested is approved. Rollbacks and
+emergency changes do not wait: they are requested during outages, and the deployment repeats the dry
+run before it changes anything.
 """
 
 from collections.abc import Mapping
@@ -19,42 +20,42 @@ from releases.models import ChangeKind, ChangeRequest
 
 
 class DryRunResult(TextChoices):
-    """What came of it."""
+    """The outcome of a dry run."""
 
-    WAITING = "waiting", "Not asked yet"
-    ACCEPTED = "accepted", "Would be taken"
-    REFUSED = "refused", "Would be refused"
-    NO_ANSWER = "no_answer", "No answer"
+    WAITING = "waiting", "Pending"
+    ACCEPTED = "accepted", "Passed"
+    REFUSED = "refused", "Failed"
+    NO_ANSWER = "no_answer", "No response"
 
 
 @dataclass(frozen=True, kw_only=True)
 class DryRun:
-    """The newest answer, as the change request keeps it."""
+    """The latest dry run, as stored on the change request."""
 
     target: str
-    """Digest of what the statement says about the target."""
+    """Digest of the target's description in the approval statement."""
     result: str = DryRunResult.WAITING
     sentence: str = ""
     at: str = ""
-    """When it was given, in ISO 8601."""
+    """When the target responded, in ISO 8601."""
     tries: int = 0
-    """How often in a row there was none."""
+    """The number of consecutive attempts without a response."""
 
     @property
     def obstacle(self) -> str:
-        """Why nobody is asked to sign, if that is so."""
+        """The reason why this result blocks approval, or an empty string."""
         if self.result == DryRunResult.REFUSED:
             return self.sentence
         if self.result == DryRunResult.NO_ANSWER:
             return (
-                f"Nobody could ask the target whether it takes this: {self.sentence} It is asked again by "
-                "itself."
+                f"The dry run could not reach the deployment target: {self.sentence} It will be "
+                "retried automatically."
             )
         return ""
 
 
 def dry_run_of(change_request: ChangeRequest, target: Mapping[str, Any]) -> DryRun:
-    """Return the answer of this very target; one that waits to be asked when there is none."""
+    """Return the stored dry run for this exact target, or a pending one."""
     digest = digest_of(dict(target))
     if change_request.dry_run.get("target") == digest:
         return DryRun(**change_request.dry_run)
@@ -62,8 +63,8 @@ def dry_run_of(change_request: ChangeRequest, target: Mapping[str, Any]) -> DryR
 
 
 def obstacles_of(change_request: ChangeRequest, dry_run: DryRun) -> list[str]:
-    """Return what the answer puts in the way of asking people."""
-    may_go_untried = change_request.kind != ChangeKind.PROMOTION
-    if not dry_run.obstacle or (dry_run.result == DryRunResult.NO_ANSWER and may_go_untried):
+    """Return the blockers that result from the dry run."""
+    is_optional = change_request.kind != ChangeKind.PROMOTION
+    if not dry_run.obstacle or (dry_run.result == DryRunResult.NO_ANSWER and is_optional):
         return []
     return [dry_run.obstacle]

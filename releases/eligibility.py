@@ -30,20 +30,20 @@ from releases.policy_document import ApprovalRule
 from releases.quorum import Rule
 
 Away: TypeAlias = tuple[datetime, datetime]
-"""From when until when."""
+"""The start and end of an absence."""
 
 
 @dataclass(frozen=True)
 class Approvers:
-    """Who counts for which rule.
+    """The users who count for each approval rule.
 
     Attributes:
-        people: every account that some rule names and that may approve here, by id.
-        holders: rule name → ids of those who hold what the rule asks for.
-        excluded: id → why this person may not sign this change.
-        roles: id → the roles they hold here.
-        away: id → from when until when, now or later.
-        count_once: pairs of people who act for the same person.
+        people: by ID, every user who may approve in the environment.
+        holders: rule name → IDs of the users who match the rule.
+        excluded: user ID → why the user may not approve this change.
+        roles: user ID → the user's roles in the environment.
+        away: user ID → current and future absences.
+        count_once: pairs of users who act for the same person.
     """
 
     people: Mapping[int, User]
@@ -54,16 +54,16 @@ class Approvers:
     count_once: frozenset[tuple[int, int]] = frozenset()
 
     def eligible(self, rule: str) -> frozenset[int]:
-        """Return who may sign for the rule."""
+        """Return the users who may approve for the rule."""
         return frozenset(self.holders[rule] - self.excluded.keys())
 
     def away_until(self, person: int, at: datetime) -> datetime | None:
-        """Return until when the person is away at that moment."""
+        """Return the end of the user's absence at that time, or None."""
         spans = self.away.get(person, ())
-        return next((ends for begins, ends in spans if begins <= at < ends), None)
+        return next((ends for starts, ends in spans if starts <= at < ends), None)
 
     def quorum_rules(self, rules: Sequence[ApprovalRule]) -> list[Rule[int]]:
-        """Return the rules with their eligible people, for the matching."""
+        """Return the rules with their eligible users, as input for the quorum solver."""
         return [
             Rule(rule.name, rule.required, self.eligible(rule.name), self.count_once)
             for rule in rules
@@ -124,9 +124,9 @@ def approvers_of(
 
 
 def holders_at(environment: Environment, rules: Sequence[ApprovalRule]) -> Approvers:
-    """Return who holds what the rules ask for there, before anybody knows whose change it is."""
-    nobody = Involvement(delegations=load_delegations(environment.project_id))
-    return approvers_of(environment, rules, nobody, (), timezone.now())
+    """Return the users who match the rules in the environment, independently of any change."""
+    no_involvement = Involvement(delegations=load_delegations(environment.project_id))
+    return approvers_of(environment, rules, no_involvement, (), timezone.now())
 
 
 def _own_memberships(environment: Environment, delegations: Delegations) -> dict[int, Membership]:
@@ -147,7 +147,7 @@ def _own_memberships(environment: Environment, delegations: Delegations) -> dict
 
 
 def _roles_of(memberships: Iterable[Membership]) -> dict[int, set[str]]:
-    """Return account id → roles, by person or by team."""
+    """Return user ID → roles, granted directly or through a team."""
     roles: dict[int, set[str]] = defaultdict(set)
     for membership in memberships:
         for user_id in _members(membership):
@@ -169,11 +169,11 @@ def _count_once(
 
 
 def _away(people: Iterable[int]) -> dict[int, list[Away]]:
-    """Return when they are away, now or soon; one query."""
+    """Return the users' current and future absences; one query."""
     away: dict[int, list[Away]] = defaultdict(list)
     rows = Absence.objects.ahead().filter(person__in=list(people))
-    for person, begins, ends in rows.values_list("person", "starts_at", "ends_at"):
-        away[person].append((begins, ends))
+    for person, starts, ends in rows.values_list("person", "starts_at", "ends_at"):
+        away[person].append((starts, ends))
     return away
 
 
@@ -197,11 +197,11 @@ def _holders(
     teams: Mapping[str, set[int]],
     represents: Mapping[int, set[int]],
 ) -> frozenset[int]:
-    named = {person for person, user in people.items() if user.username in rule.users}
-    named.update(*(teams.get(slug, ()) for slug in rule.teams))
+    named_ids = {person for person, user in people.items() if user.username in rule.users}
+    named_ids.update(*(teams.get(slug, ()) for slug in rule.teams))
     return frozenset(
         person
         for person in people
         if roles.get(person, set()).intersection(rule.roles)
-        or named & {person, *represents.get(person, ())}
+        or named_ids & {person, *represents.get(person, ())}
     )

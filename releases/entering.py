@@ -1,4 +1,4 @@
-"""Enter evidence into the record: the row, its event, and a fresh look at who stands on it."""
+"""Save evidence, record its audit event and re-evaluate the change requests that depend on it."""
 
 from typing import Any
 
@@ -18,9 +18,9 @@ from releases.replacing import SINGLE_UPLOAD, Upload, replace_earlier
 def enter_evidence(
     evidence: Evidence, parsed: Parsed, *, by: User, upload: Upload = SINGLE_UPLOAD
 ) -> Evidence:
-    """Save the evidence, inside the caller's transaction and with what it is about locked.
+    """Save the evidence in the caller's transaction, which must hold a lock on its subject.
 
-    Without a name given it takes that of the report.
+    Evidence without a name gets the name found in the report.
     """
     evidence.outcome = parsed.outcome
     evidence.summary = parsed.summary[:500]
@@ -28,8 +28,8 @@ def enter_evidence(
     if not evidence.name:
         evidence.name, evidence.named_by = parsed.name[:LONGEST_NAME], NamedBy.REPORT
     evidence.save(force_insert=True)
-    replaced = [each.pk for each in replace_earlier(evidence, parsed, upload)]
-    signers = [each["trust"] for each in evidence.signatures]
+    replaced = [report.pk for report in replace_earlier(evidence, parsed, upload)]
+    signers = [signature["trust"] for signature in evidence.signatures]
     signed: dict[str, Any] = {"signed_by": signers} if signers else {}
     record(
         ReleaseEvent.EVIDENCE_ADDED,
@@ -48,7 +48,7 @@ def enter_evidence(
     if isinstance(evidence.about, ArtifactVersion):
         released = ReleaseItem.objects.filter(artifact_version__in=labels_of(evidence.about))
         for version in set(released.values_list("artifact_version", flat=True)):
-            nudge_judging(version)  # it may run somewhere, and be worse than it was thought to be
+            nudge_judging(version)  # it may be deployed, and the new report may fail a gate
     return evidence
 
 
@@ -58,14 +58,14 @@ def labels_of(version: ArtifactVersion) -> QuerySet[ArtifactVersion]:
 
 
 def with_version(artifact_version_id: int | None) -> Q:
-    """Return which change requests have the version in their release."""
+    """Return a filter for the change requests whose release contains the version."""
     items = ReleaseItem.objects.filter(artifact_version_id=artifact_version_id)
     return Q(release_id__in=items.values("release_id"))
 
 
-def concerned(about: ArtifactVersion | Release) -> Q:
-    """Return which change requests a report about this is about."""
-    if isinstance(about, Release):
-        return Q(release=about)
-    items = ReleaseItem.objects.filter(artifact_version__in=labels_of(about))
+def concerned(subject: ArtifactVersion | Release) -> Q:
+    """Return a filter for the change requests that evidence for this subject affects."""
+    if isinstance(subject, Release):
+        return Q(release=subject)
+    items = ReleaseItem.objects.filter(artifact_version__in=labels_of(subject))
     return Q(release_id__in=items.values("release_id"))

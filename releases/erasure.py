@@ -1,4 +1,4 @@
-"""What this app erases of a person: what they wrote on requests and signatures, and their name there."""
+"""Erase a user's personal data in this app: their name and the text they entered."""
 
 from typing import Any
 
@@ -23,15 +23,15 @@ from releases.models import (
 
 
 def erase(person: User) -> Erased:
-    """Signatures and requests stay, as the pseudonym's; what was typed, and the names, go."""
-    asked = ChangeRequest.objects.filter(requested_by=person).exclude(reason=ERASED)
-    signed = Approval.objects.filter(person=person)
-    comments = signed.exclude(comment="").count()
-    signed.exclude(comment="").update(comment=ERASED)
+    """Erase names and free text. Approvals and change requests remain, under the pseudonym."""
+    requests = ChangeRequest.objects.filter(requested_by=person).exclude(reason=ERASED)
+    approvals = Approval.objects.filter(person=person)
+    comments = approvals.exclude(comment="").count()
+    approvals.exclude(comment="").update(comment=ERASED)
     counts = {
-        "reasons": asked.update(reason=ERASED),
+        "reasons": requests.update(reason=ERASED),
         "comments": comments,
-        "names under signatures": signed.update(person_name=ERASED),
+        "names under signatures": approvals.update(person_name=ERASED),
         "texts about model cards": _erase_about_cards(person),
         "reasons of bars": _erase_on_bars(person),
         "texts about waivers": _erase_on_waivers(person),
@@ -48,28 +48,28 @@ def erase(person: User) -> Erased:
 
 
 def _erase_on_bars(person: User) -> int:
-    """Erase why something was barred, or not any more. What is barred stays so."""
-    barred = Bar.objects.filter(barred_by=person).exclude(reason=ERASED)
-    lifted = Bar.objects.filter(lifted_by=person).exclude(why_lifted__in=["", ERASED])
-    return barred.update(reason=ERASED) + lifted.update(why_lifted=ERASED)
+    """Erase the reasons for adding and removing quarantines. The quarantines remain."""
+    added = Bar.objects.filter(barred_by=person).exclude(reason=ERASED)
+    removed = Bar.objects.filter(lifted_by=person).exclude(why_lifted__in=["", ERASED])
+    return added.update(reason=ERASED) + removed.update(why_lifted=ERASED)
 
 
 def _erase_on_waivers(person: User) -> int:
-    """Erase why a gate was waived, or not any more. What was accepted, and until when, stays."""
-    given = Waiver.objects.filter(waived_by=person).exclude(reason=ERASED)
+    """Erase the reasons for granting and revoking waivers. Their scope and expiry remain."""
+    granted = Waiver.objects.filter(waived_by=person).exclude(reason=ERASED)
     controls = Waiver.objects.filter(waived_by=person).exclude(
         compensating_control__in=["", ERASED]
     )
     ended = Waiver.objects.filter(ended_by=person).exclude(why_ended__in=["", ERASED])
     return (
         controls.update(compensating_control=ERASED)
-        + given.update(reason=ERASED)
+        + granted.update(reason=ERASED)
         + ended.update(why_ended=ERASED)
     )
 
 
 def _erase_in_calendar(person: User) -> int:
-    """Erase why something was frozen, locked or let through. That it was stays."""
+    """Erase the reasons for freezes, change windows, locks and overrides. The records remain."""
     texts = (
         (Period, "created_by", "reason"),
         (Period, "lifted_by", "why_lifted"),
@@ -85,7 +85,7 @@ def _erase_in_calendar(person: User) -> int:
 
 
 def _erase_about_cards(person: User) -> int:
-    """Erase what was typed beside cards. What a card says is about the model, and stays."""
+    """Erase revision notes and review comments. Card content describes the model and remains."""
     notes = CardRevision.objects.filter(saved_by=person).exclude(note__in=["", ERASED])
     reviews = CardReview.objects.filter(reviewed_by=person)
     return (
@@ -96,12 +96,12 @@ def _erase_about_cards(person: User) -> int:
 
 
 def _erase_in_rules(person: User) -> int:
-    """Erase who signed and who could have, as it was kept for readers."""
+    """Erase the user from the stored lists of eligible and actual approvers."""
     mentioned = 0
-    asked = Q()
-    for who in ("eligible", "signed_by"):
-        asked |= Q(rules__contains=[{who: [{"username": person.username}]}])
-    for change_request in ChangeRequest.objects.filter(asked):
+    condition = Q()
+    for key in ("eligible", "signed_by"):
+        condition |= Q(rules__contains=[{key: [{"username": person.username}]}])
+    for change_request in ChangeRequest.objects.filter(condition):
         rules = _renamed(change_request.rules, person)
         ChangeRequest.objects.filter(pk=change_request.pk).update(rules=rules)
         mentioned += 1
@@ -119,12 +119,12 @@ def _renamed(document: Any, person: User) -> Any:
 
 
 def _erase_in_gates(person: User) -> int:
-    """Erase full names and addresses in what gates said; user names are common words too often."""
+    """Erase full names and emails in gate messages. Usernames are too often ordinary words."""
     mentioned = 0
     for name in {person.full_name, person.email} - {""}:
         for field in ("detail", "satisfied_by"):
             for result in GateResult.objects.filter(**{f"{field}__icontains": name}):
-                said = getattr(result, field).replace(name, person.pseudonym)
-                GateResult.objects.filter(pk=result.pk).update(**{field: said})
+                text = getattr(result, field).replace(name, person.pseudonym)
+                GateResult.objects.filter(pk=result.pk).update(**{field: text})
                 mentioned += 1
     return mentioned

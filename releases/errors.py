@@ -1,4 +1,4 @@
-"""What the decision may refuse."""
+"""Errors raised by the releases app."""
 
 from catalog.errors import (
     Conflict,
@@ -11,120 +11,120 @@ from catalog.errors import (
 
 
 class IllegalTransition(WrongMoment):
-    """The life cycle has no such step."""
+    """The change request's state does not allow this transition."""
 
     code = "wrong_state"
 
 
 class NotAnApprover(DomainError):
-    """No approval rule of this change request counts this person."""
+    """No approval rule of the change request includes this user."""
 
     code = "not_an_approver"
 
 
 class SelfApproval(DomainError):
-    """Nobody approves their own change: requester, sealer, author, trainer."""
+    """The user is involved in the change, for example as requester, release creator, author or trainer."""
 
     code = "own_change"
 
 
 class AlreadyDecided(Conflict):
-    """One person decides once on one statement."""
+    """The user has already approved or rejected this statement."""
 
     code = "already_decided"
 
 
 class StaleStatement(Conflict):
-    """What would be signed is no longer what stands there; says what changed."""
+    """The change request changed after the user reviewed it; the message lists the changes."""
 
     code = "stale_statement"
 
 
 class Barred(Conflict):
-    """What was asked for contains something that was found to be bad."""
+    """The release contains quarantined content."""
 
     code = "barred"
 
 
 class AlreadyBarred(Conflict):
-    """The same content is barred there already."""
+    """The content is already quarantined in this scope."""
 
     code = "already_barred"
 
 
 class BarLifted(WrongMoment):
-    """Somebody lifted the bar before."""
+    """The quarantine was already removed."""
 
     code = "bar_lifted"
 
 
 class PeriodLifted(WrongMoment):
-    """Somebody lifted the freeze or the change window before."""
+    """The freeze or change window was already removed."""
 
     code = "period_lifted"
 
 
 class AlreadyLocked(Conflict):
-    """Somebody holds the environment."""
+    """The environment is already locked."""
 
     code = "already_locked"
 
 
 class NotLocked(WrongMoment):
-    """Nobody holds the environment."""
+    """The environment is not locked."""
 
     code = "not_locked"
 
 
 class NothingHolds(WrongMoment):
-    """There is nothing to let a change request through."""
+    """No restriction blocks the change request, so there is nothing to override."""
 
     code = "nothing_holds"
 
 
 class AccessChanged(Conflict):
-    """Who may do what is no longer what the owner of a review saw."""
+    """Permissions changed after the owner of an access review loaded them."""
 
     code = "access_changed"
 
 
 class CardChanged(Conflict):
-    """Somebody saved the model card meanwhile."""
+    """Another user saved the model card in the meantime."""
 
     code = "card_changed"
 
 
 class OwnCard(SelfApproval):
-    """Nobody reviews what they wrote themselves."""
+    """Users cannot review their own model card."""
 
     code = "own_card"
 
 
 class EvidenceRefused(InvalidInput):
-    """The uploaded report cannot be evidence."""
+    """The uploaded report is not valid evidence."""
 
     code = "evidence_refused"
 
 
 class EvidenceNotKept(Unavailable):
-    """The server's disk did not take the report; nothing was recorded."""
+    """The report could not be written to storage; nothing was recorded."""
 
     code = "evidence_not_kept"
 
 
 class EvidenceLost(NotFound):
-    """The report was recorded, but the store no longer has its bytes, or has others."""
+    """The report is on record, but its file is missing or corrupted."""
 
     code = "evidence_lost"
 
 
 class PolicyRefused(InvalidInput):
-    """The policy document is wrong, or nobody could ever satisfy it."""
+    """The policy document is invalid or can never be satisfied."""
 
     code = "policy_refused"
 
 
 class ReleaseRefused(InvalidInput):
-    """The release cannot be sealed like this."""
+    """The artifact versions do not form a valid release."""
 
     code = "release_refused"

@@ -1,6 +1,6 @@
-"""What the policy says about a change request now: gates, rules, quorum, and what stands in the way.
+"""Evaluate a change request against its policy: gates, approval rules, quorum and blockers.
 
-Reading only. ``releases.settling`` draws the consequences.
+Read-only. ``releases.settling`` applies the result.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -39,14 +39,16 @@ from releases.statement import digest_of_statement, statement_of
 from releases.step import Step, steps_of
 from releases.waiving import with_waivers
 
-GIVE_A_ROLE: Final = "Give somebody else a role that the rule names: nobody signs their own change."
+GIVE_A_ROLE: Final = (
+    "Assign the required role to another user; users cannot approve their own changes."
+)
 LOOK_AGAIN = timedelta(minutes=5)
-"""However quiet it is: an open request is evaluated at least this often, so that nothing goes unseen."""
+"""An open request is evaluated at least this often, even if nothing marks it for evaluation."""
 
 
 @dataclass(frozen=True)
 class Evaluation:
-    """Everything that one evaluation found."""
+    """The result of one evaluation."""
 
     at: datetime
     policy_version: PolicyVersion | None
@@ -58,31 +60,31 @@ class Evaluation:
     document: Mapping[str, Any]
     digest: str
     steps: tuple[Step, ...]
-    """From what, to what, artifact by artifact."""
+    """The deployed and the requested version of each artifact."""
     approvals: tuple[Approval, ...]
-    """Standing approvals of this very statement by people who may still sign."""
+    """Valid approvals of this exact statement by users who are still eligible."""
     obstacles: tuple[str, ...]
-    """Sentences about what is wrong besides the gates."""
+    """Messages for blockers other than gates."""
     bars: tuple[BarOn, ...]
-    """On what is in the release, also those that were lifted."""
+    """Quarantines on the release's content, including removed ones."""
     dry_run: DryRun | None
-    """What the target said, or that it is still to be asked; None when it cannot be, or need not."""
+    """The target's dry run, possibly pending; None if it is unsupported or not needed."""
     standard: StandardResult | None
-    """Whether it approves itself, where the policy has such changes."""
+    """Whether this is a standard change; None if the policy defines none."""
     start: MayBegin
-    """Whether it may begin at this moment, apart from gates and signatures."""
+    """Whether the deployment may start now, regardless of gates and approvals."""
     look_again_at: datetime
 
     @property
     def blocking(self) -> list[str]:
-        """Return one sentence per thing that stands in the way of asking people."""
-        return [*(each.sentence for each in standing(self.bars)), *self._otherwise_blocking]
+        """One message for each blocker that prevents approval."""
+        return [*(match.sentence for match in standing(self.bars)), *self._otherwise_blocking]
 
     @property
     def why_blocked(self) -> str:
-        """The same in one text for the log, without what somebody typed."""
+        """The blockers as one text for the audit log, without user-entered text."""
         return " ".join(
-            [*(f"{each.plain}." for each in standing(self.bars)), *self._otherwise_blocking]
+            [*(f"{match.plain}." for match in standing(self.bars)), *self._otherwise_blocking]
         )
 
     @property
@@ -96,65 +98,69 @@ class Evaluation:
 
     @property
     def waits_for_target(self) -> bool:
-        """Whether the target is to be asked before people are."""
+        """Whether the target's dry run must finish before approvals are requested."""
         return self.dry_run is not None and self.dry_run.result == DryRunResult.WAITING
 
     @cached_property
     def quorum(self) -> Quorum[int]:
-        """Return how far the approvals go."""
-        signed = {approval.person_id for approval in self.approvals}
+        """The progress of the approval rules."""
+        approver_ids = {approval.person_id for approval in self.approvals}
         if self.policy is None or self.approvers is None:
             return Quorum(met=False, rules=(), assignment={})
-        return solve(self.approvers.quorum_rules(self.policy.approvals), signed)
+        return solve(self.approvers.quorum_rules(self.policy.approvals), approver_ids)
 
     @property
     def may_go(self) -> bool:
-        """Whether nothing blocks and every rule is met."""
+        """Whether nothing blocks the request and every approval rule is met."""
         return not self.blocking and self.quorum.met
 
     def signed_with(self, approval: Approval) -> "Evaluation":
-        """Return the same with one more signature, of somebody who may sign."""
+        """Return a copy with one more approval from an eligible user."""
         return replace(self, approvals=(*self.approvals, approval))
 
     def could_help(self) -> list[int]:
-        """Return the accounts whose signature would bring the quorum nearer."""
+        """Return the IDs of the users whose approval would count toward the quorum."""
         if self.policy is None or self.approvers is None or self.blocking:
             return []
-        signed = {approval.person_id for approval in self.approvals}
-        return sorted(who_could_help(self.approvers.quorum_rules(self.policy.approvals), signed))
+        approver_ids = {approval.person_id for approval in self.approvals}
+        return sorted(
+            who_could_help(self.approvers.quorum_rules(self.policy.approvals), approver_ids)
+        )
 
 
 def evaluate(
     change_request: ChangeRequest, *, at: datetime, items: list[ReleaseItem] | None = None
 ) -> Evaluation:
-    """Evaluate the change request against the policy now in force in its environment.
+    """Evaluate the change request against the active policy of its environment.
 
-    The queries are constant in number: they do not grow with gates, items, people or evidence.
+    The number of queries does not depend on the number of gates, items, users or reports.
 
     Args:
-        items: what is in the release, with their versions and artifacts, where somebody has read it before.
+        items: the release's items with their versions and artifacts, if already loaded.
     """
     effective = effective_policy(change_request.environment)
     version = effective.version
     policy = effective.policy.of_kind(change_request.kind) if effective.policy else None
     if items is None:
-        found = change_request.release.items.select_related("artifact_version__artifact")
-        items = list(found.order_by("id"))
+        queryset = change_request.release.items.select_related("artifact_version__artifact")
+        items = list(queryset.order_by("id"))
     versions = [item.artifact_version for item in items]
     steps = steps_of(
         versions,
-        present_in([change_request.environment_id], [each.artifact_id for each in versions]),
+        present_in([change_request.environment_id], [version.artifact_id for version in versions]),
     )
     authors = authors_of(versions, brought_along(steps))
-    signed_before = _signed_before(change_request)
-    for_gates = authors if signed_before is None else authors.as_before()
-    involvement = find_involvement(change_request, versions, authors, signed_before or set())
+    legacy_approvers = _signed_before(change_request)
+    gate_authors = authors if legacy_approvers is None else authors.as_before()
+    involvement = find_involvement(change_request, versions, authors, legacy_approvers or set())
     gates: tuple[GateFinding, ...] = ()
     if policy:
-        asked = findings_of(change_request, policy, items, for_gates, at, involvement)
-        involvement = involvement.with_uploaders(who for gate in asked for who in gate.uploaders)
+        findings = findings_of(change_request, policy, items, gate_authors, at, involvement)
+        involvement = involvement.with_uploaders(
+            user_id for gate in findings for user_id in gate.uploaders
+        )
         past = partial(past_findings, change_request, policy, items)
-        gates = tuple(with_waivers(asked, change_request, involvement, at, past))
+        gates = tuple(with_waivers(findings, change_request, involvement, at, past))
     all_rules = policy.approvals if policy else ()
     standard = None
     if policy:
@@ -164,20 +170,20 @@ def evaluate(
             lambda section: judge_standard(section, change_request, steps, gates),
         )
     bars = bars_on(change_request.release, versions)
-    stated = [finding.as_input for finding in gates]
+    gate_inputs = [finding.as_input for finding in gates]
     document = statement_of(
-        change_request, effective, stated, steps, bars, standard.stated if standard else None
+        change_request, effective, gate_inputs, steps, bars, standard.stated if standard else None
     )
     digest = digest_of_statement(document)
     approvers, approvals = None, []
     if policy:
-        given = _unexpired_approvals(change_request, digest, policy, at)
+        unexpired = _unexpired_approvals(change_request, digest, policy, at)
         rules = policy.approvals or all_rules
-        approvers = approvers_of(change_request.environment, rules, involvement, given, at)
+        approvers = approvers_of(change_request.environment, rules, involvement, unexpired, at)
         eligible = {person for rule in policy.approvals for person in approvers.eligible(rule.name)}
-        approvals = [approval for approval in given if approval.person_id in eligible]
-    known, can_be_tried = _of_target(change_request, versions)
-    dry_run = dry_run_of(change_request, document["target"]) if can_be_tried else None
+        approvals = [approval for approval in unexpired if approval.person_id in eligible]
+    target_blockers, supports_dry_run = _of_target(change_request, versions)
+    dry_run = dry_run_of(change_request, document["target"]) if supports_dry_run else None
     return Evaluation(
         at=at,
         policy_version=version,
@@ -200,7 +206,7 @@ def evaluate(
                 else ()
             ),
             *_seen_by_nobody(change_request, policy, steps),
-            *known,
+            *target_blockers,
             *(obstacles_of(change_request, dry_run) if dry_run else ()),
         ),
         bars=tuple(bars),
@@ -212,10 +218,10 @@ def evaluate(
 
 
 def _signed_before(change_request: ChangeRequest) -> set[int] | None:
-    """Return who signed a statement of old; None if the present one says what runs there.
+    """Return the approvers of a legacy statement; None if the statement records the deployed versions.
 
-    Fewer people were taken for authors then. What stands from that time goes on standing, and whoever
-    signs now is asked by the rules of today.
+    Fewer users counted as authors under the legacy rule. Approvals from that time stay valid; new
+    ones follow the current rule.
     """
     statement = change_request.statement
     if statement is None or "running" in statement.document:
@@ -228,7 +234,7 @@ def _obstacles(
 ) -> list[str]:
     if policy is None or approvers is None:
         name = change_request.environment.name
-        return [f"No policy is in force in {name}. Activate a published policy there."]
+        return [f"{name} has no active policy. Activate a published policy there."]
     possible = could_ever_be_met(approvers.quorum_rules(policy.approvals))
     if possible:
         return []
@@ -238,24 +244,27 @@ def _obstacles(
 def _of_target(
     change_request: ChangeRequest, versions: Sequence[ArtifactVersion]
 ) -> tuple[Sequence[str], bool]:
-    """Return what the target is known not to take, and whether it can be asked about the rest."""
-    look: Callable[[Sequence[ArtifactVersion], Environment], tuple[Sequence[str], bool]]
-    look = import_string(settings.TARGET_OBSTACLES)
-    return look(versions, change_request.environment)
+    """Return the known blockers of the deployment target, and whether it supports a dry run."""
+    check: Callable[[Sequence[ArtifactVersion], Environment], tuple[Sequence[str], bool]]
+    check = import_string(settings.TARGET_OBSTACLES)
+    return check(versions, change_request.environment)
 
 
 def _seen_by_nobody(
     change_request: ChangeRequest, policy: Policy | None, steps: Sequence[Step]
 ) -> list[str]:
-    """Return what arrived since it was asked for, and would be undone where nobody signs who could see it."""
+    """Block a request that needs no approval if it would revert a version deployed after its submission."""
     if policy is None or policy.approvals:
         return []
     return [
-        f"{each.version} was put on {change_request.environment.name} after this was asked for, and "
-        f"{step.to}, which is older, would take its place. If that is meant, withdraw this and ask again."
+        (
+            f"{deployed.version} was deployed to {change_request.environment.name} after this "
+            f"request was submitted, and the older {step.to} would replace it. If that is "
+            "intended, withdraw this request and submit it again."
+        )
         for step in steps
-        for each in step.undone
-        if each.since is not None and each.since > change_request.requested_at
+        for deployed in step.undone
+        if deployed.since is not None and deployed.since > change_request.requested_at
     ]
 
 

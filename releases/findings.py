@@ -1,4 +1,4 @@
-"""Ask every gate of a policy about every item of a release; reading only."""
+"""Evaluate every gate of a policy on every item of a release. Read-only."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -31,11 +31,11 @@ from releases.standing_reports import NO_REPORTS, Reports, reports_on
 from releases.verified_before import verified_before
 
 KNOWN_AUTHORS: Final = "known authors"
-"""The gate of separation of duties, in every policy."""
+"""The name of the built-in separation-of-duties gate. Part of approval statements, so it must not change."""
 
 
 class GateFinding(NamedTuple):
-    """One gate's answer about one item (or about the release as a whole)."""
+    """The result of one gate for one item, or for the whole release."""
 
     gate: str
     item: ReleaseItem | None
@@ -43,20 +43,20 @@ class GateFinding(NamedTuple):
     evidence: Evidence | None
     runs_out_at: datetime | None = None
     reports: Reports = NO_REPORTS
-    """All that it was read from."""
+    """All reports that the gate read."""
     excuses: Reports = NO_REPORTS
-    """Those that took something out of it."""
+    """The VEX reports that suppressed findings."""
     inputs: tuple[str, ...] = ()
-    """Digests of what a comparison or a checklist read besides: the champion, the snapshots of MLflow."""
+    """Digests of other inputs, such as the champion, MLflow snapshots, a model card or VEX reports."""
     waiver: Waiver | None = None
     waived_outcome: GateVerdict | None = None
-    """What it would say without the waiver."""
+    """The verdict without the waiver."""
     exceeds_waiver: bool = False
     """Whether it blocks because an active waiver does not cover all of it."""
     sources: Sequence[Evidence] = ()
     """The reports behind the outcome, including those of a comparison; without VEX."""
     uploaders: frozenset[int] = frozenset()
-    """The people who uploaded some of them manually."""
+    """The users who uploaded any of those reports manually."""
 
     @property
     def violations(self) -> Violations:
@@ -69,30 +69,30 @@ class GateFinding(NamedTuple):
 
     @property
     def lets_through(self) -> bool:
-        """Only pass, warn and waived do."""
+        """Whether the verdict is pass, warn or waived."""
         return self.outcome.outcome.lets_through
 
     @property
     def as_input(self) -> dict[str, Any]:
-        """The gate as it stands in the statement: outcome and the bytes it was read from."""
-        stated: dict[str, Any] = {
+        """The gate's entry in the approval statement: its verdict and the digests of its inputs."""
+        entry: dict[str, Any] = {
             "gate": self.gate,
             "item": str(self.item.artifact_version) if self.item else None,
             "outcome": str(self.outcome.outcome),
             "evidence": f"sha256:{self.evidence.sha256}" if self.evidence else None,
         }
         if len(self.reports.rows) > 1:
-            stated["reports"] = self.reports.digests
+            entry["reports"] = self.reports.digests
         if self.inputs:
-            stated["inputs"] = list(self.inputs)
+            entry["inputs"] = list(self.inputs)
         if self.waiver is not None:
             until = self.waiver.expires_at.isoformat()
-            stated["waiver"] = {
+            entry["waiver"] = {
                 "id": self.waiver.pk,
                 "of": str(self.waived_outcome),
                 "until": until,
             }
-        return stated
+        return entry
 
 
 def findings_of(
@@ -111,7 +111,7 @@ def findings_of(
     reports = reports_on(change_request, items, _kinds(policy))
     judges = judges_of(change_request, policy, items, at)
     rows = [row for of_kind in reports.values() for row in of_kind.rows]
-    seen = _Seen(
+    gate_inputs = _Seen(
         reports,
         judges,
         _cards(policy, items, at),
@@ -120,16 +120,22 @@ def findings_of(
         people=find_manual_uploaders([*rows, *(judges.reports if judges else ())]),
         involvement=involvement or Involvement(),
     )
-    named = [(item, gate_item(item)) for item in items]
-    asked = [finding for gate in policy.gates for finding in _ask_all(gate, named, seen)]
-    if change_request.kind == ChangeKind.ROLLBACK and not all(one.lets_through for one in asked):
+    pairs = [(item, gate_item(item)) for item in items]
+    findings = [finding for gate in policy.gates for finding in _ask_all(gate, pairs, gate_inputs)]
+    if change_request.kind == ChangeKind.ROLLBACK and not all(
+        result.lets_through for result in findings
+    ):
         judges = judges_of(change_request, policy, items, BEFORE_ANY_EXPIRY)
-        people = seen.people | find_manual_uploaders(judges.reports if judges else ())
-        seen = replace(seen, judges=judges, people=people, ignores_expiry=True)
-        again = [finding for gate in policy.gates for finding in _ask_all(gate, named, seen)]
-        asked = [warn_about_expiry(*pair) for pair in zip(asked, again, strict=True)]
+        people = gate_inputs.people | find_manual_uploaders(judges.reports if judges else ())
+        gate_inputs = replace(gate_inputs, judges=judges, people=people, ignores_expiry=True)
+        ignoring_expiry = [
+            finding for gate in policy.gates for finding in _ask_all(gate, pairs, gate_inputs)
+        ]
+        findings = [
+            warn_about_expiry(*pair) for pair in zip(findings, ignoring_expiry, strict=True)
+        ]
     return [
-        *asked,
+        *findings,
         *_verified_before(change_request, policy, items, at),
         _known_authors(policy, authors),
     ]
@@ -156,10 +162,10 @@ def past_findings(
         for version in versions
         for kind in _kinds(policy)
     }
-    seen = _Seen(reports, None, _cards(policy, items, at), _context(change_request), at)
-    named = [(item, gate_item(item)) for item in items]
+    gate_inputs = _Seen(reports, None, _cards(policy, items, at), _context(change_request), at)
+    pairs = [(item, gate_item(item)) for item in items]
     gates = [gate for gate in policy.gates if not (gate.compare or gate.reproducibility)]
-    return [finding for gate in gates for finding in _ask_all(gate, named, seen)]
+    return [finding for gate in gates for finding in _ask_all(gate, pairs, gate_inputs)]
 
 
 def _kinds(policy: Policy) -> set[str]:
@@ -176,14 +182,14 @@ def _context(change_request: ChangeRequest) -> Context:
 
 
 def gate_item(item: ReleaseItem) -> GateItem:
-    """Return the item as gate expressions see it."""
+    """Convert a release item to the ``item`` of gate expressions."""
     version = item.artifact_version
     return GateItem(version.artifact.name, version.artifact.kind, version.version, version.digest)
 
 
 @dataclass(frozen=True)
 class _Seen:
-    """What there is to be judged by."""
+    """The inputs shared by all gates in one evaluation."""
 
     reports: Mapping[tuple[int, str], Reports]
     judges: Judges | None
@@ -192,27 +198,31 @@ class _Seen:
     at: datetime
     ignores_expiry: bool = False
     people: frozenset[int] = frozenset()
-    """The uploaders of the reports who are people."""
+    """IDs of the report uploaders who are users rather than service accounts."""
     involvement: Involvement = field(default_factory=Involvement)
 
 
 def _ask_all(
-    gate: PolicyGate, items: Iterable[tuple[ReleaseItem, GateItem]], seen: _Seen
+    gate: PolicyGate, items: Iterable[tuple[ReleaseItem, GateItem]], gate_inputs: _Seen
 ) -> list[GateFinding]:
-    concerned = [(item, named) for item, named in items if gate.applies_to.includes(named)]
-    if concerned:
+    applicable = [
+        (item, item_data) for item, item_data in items if gate.applies_to.includes(item_data)
+    ]
+    if applicable:
         return [
-            _with_uploaders(_ask(gate, item, named, seen), gate, named, seen)
-            for item, named in concerned
+            _with_uploaders(_ask(gate, item, item_data, gate_inputs), gate, item_data, gate_inputs)
+            for item, item_data in applicable
         ]
-    nothing = GateOutcome(GateVerdict.PASS, "This gate applies to no item of the release.")
-    return [GateFinding(gate.name, None, nothing, None)]
+    not_applicable = GateOutcome(
+        GateVerdict.PASS, "This gate does not apply to any item in the release."
+    )
+    return [GateFinding(gate.name, None, not_applicable, None)]
 
 
 def _with_uploaders(
-    finding: GateFinding, gate: PolicyGate, item: GateItem, seen: _Seen
+    finding: GateFinding, gate: PolicyGate, item: GateItem, gate_inputs: _Seen
 ) -> GateFinding:
-    manual = [row for row in finding.sources if row.added_by_id in seen.people]
+    manual = [row for row in finding.sources if row.added_by_id in gate_inputs.people]
     if not manual:
         return finding
     if gate.require_ci:
@@ -220,46 +230,50 @@ def _with_uploaders(
     return finding._replace(uploaders=frozenset(row.added_by_id for row in manual))
 
 
-def _ask(gate: PolicyGate, item: ReleaseItem, named: GateItem, seen: _Seen) -> GateFinding:
-    if seen.judges is not None and (gate.compare or gate.reproducibility):
-        judged = seen.judges.judge(gate, named, item.artifact_version)
+def _ask(
+    gate: PolicyGate, item: ReleaseItem, item_data: GateItem, gate_inputs: _Seen
+) -> GateFinding:
+    if gate_inputs.judges is not None and (gate.compare or gate.reproducibility):
+        result = gate_inputs.judges.judge(gate, item_data, item.artifact_version)
         return GateFinding(
             gate.name,
             item,
-            judged.outcome,
-            judged.evidence,
-            judged.runs_out_at,
-            inputs=judged.inputs,
-            sources=judged.sources,
+            result.outcome,
+            result.evidence,
+            result.runs_out_at,
+            inputs=result.inputs,
+            sources=result.sources,
         )
     version = item.artifact_version_id
-    reports = seen.reports[version, gate.evidence] if gate.evidence else NO_REPORTS
-    read, excused, excuses = reports.seen, "", NO_REPORTS
+    reports = gate_inputs.reports[version, gate.evidence] if gate.evidence else NO_REPORTS
+    gate_reports, vex_note, vex_reports = reports.seen, "", NO_REPORTS
     ends, inputs = [reports.run_out_at(gate)], []
-    card = seen.cards.get(version) if seen.cards and _reads_card(gate) else None
+    card = gate_inputs.cards.get(version) if gate_inputs.cards and _reads_card(gate) else None
     if card:
         ends.append(card.next_review_at)
         inputs.append(card.digest)
     if gate.excused_by:
-        excuses = seen.reports[version, gate.excused_by]
-        involvement = seen.involvement.with_uploaders(row.added_by_id for row in reports.rows)
-        vex = without_own_vex(excuses, seen.people, involvement)
-        read, excused = _without_excused(read, vex, named, seen.at)
-        if vex != excuses.seen:
-            excused = f"{excused} {IGNORED_VEX}".strip()
-        ends += [each.valid_until for each in excuses.rows]
-        inputs += excuses.digests
+        vex_reports = gate_inputs.reports[version, gate.excused_by]
+        involvement = gate_inputs.involvement.with_uploaders(
+            row.added_by_id for row in reports.rows
+        )
+        vex = without_own_vex(vex_reports, gate_inputs.people, involvement)
+        gate_reports, vex_note = _without_excused(gate_reports, vex, item_data, gate_inputs.at)
+        if vex != vex_reports.seen:
+            vex_note = f"{vex_note} {IGNORED_VEX}".strip()
+        ends += [row.valid_until for row in vex_reports.rows]
+        inputs += vex_reports.digests
     outcome = evaluate_on_reports(
         gate,
-        named,
-        read,
-        seen.context,
-        BEFORE_ANY_EXPIRY if seen.ignores_expiry else seen.at,
+        item_data,
+        gate_reports,
+        gate_inputs.context,
+        BEFORE_ANY_EXPIRY if gate_inputs.ignores_expiry else gate_inputs.at,
         card.seen if card else None,
         missing=reports.missing,
     )
-    if excused:
-        outcome = replace(outcome, sentence=f"{outcome.sentence} {excused}")
+    if vex_note:
+        outcome = replace(outcome, sentence=f"{outcome.sentence} {vex_note}")
     return GateFinding(
         gate.name,
         item,
@@ -267,7 +281,7 @@ def _ask(gate: PolicyGate, item: ReleaseItem, named: GateItem, seen: _Seen) -> G
         reports.newest,
         min(filter(None, ends), default=None),
         reports,
-        excuses=excuses if excused else NO_REPORTS,
+        excuses=vex_reports if vex_note else NO_REPORTS,
         inputs=tuple(inputs),
         sources=reports.rows,
     )
@@ -276,12 +290,14 @@ def _ask(gate: PolicyGate, item: ReleaseItem, named: GateItem, seen: _Seen) -> G
 def _without_excused(
     reports: Sequence[EvidenceSeen], vex: Sequence[EvidenceSeen], item: GateItem, at: datetime
 ) -> tuple[Sequence[EvidenceSeen], str]:
-    """Return the reports without what was excused, and a sentence that names it."""
+    """Return the reports without the findings suppressed by VEX, and a message that lists those."""
     statements = statements_in(vex, at)
     if not statements:
         return reports, ""
-    read = [without_excused(each, statements, item) for each in reports]
-    return [report for report, _ in read], in_words([one for _, those in read for one in those])
+    read = [without_excused(report, statements, item) for report in reports]
+    return [report for report, _ in read], in_words(
+        [result for _, suppressed in read for result in suppressed]
+    )
 
 
 def _cards(policy: Policy, items: Sequence[ReleaseItem], at: datetime) -> Cards:
@@ -300,9 +316,11 @@ def _verified_before(
 ) -> list[GateFinding]:
     versions = [item.artifact_version for item in items]
     return [
-        GateFinding(requires.gate_name(each.environment), None, each.outcome, None, each.changes_at)
+        GateFinding(
+            requires.gate_name(result.environment), None, result.outcome, None, result.changes_at
+        )
         for requires in policy.promotion_requirements
-        for each in verified_before(change_request, requires, versions, at)
+        for result in verified_before(change_request, requires, versions, at)
     ]
 
 
@@ -310,18 +328,21 @@ def _known_authors(policy: Policy, authors: Authors) -> GateFinding:
     gate = KNOWN_AUTHORS
     if not authors.unknown:
         since = " since the repository's starting commit" if authors.has_former_authors else ""
-        outcome = GateOutcome(GateVerdict.PASS, f"Every commit author{since} has an account here.")
+        outcome = GateOutcome(
+            GateVerdict.PASS, f"Every commit author{since} has a Gatehouse account."
+        )
         return GateFinding(gate, None, outcome, None)
     unknown = "; ".join(authors.unknown[:5])
     if policy.unknown_authors is UnknownAuthors.ALLOW:
         outcome = GateOutcome(
-            GateVerdict.WARN, f"Not every author is known: {unknown}. The policy allows it."
+            GateVerdict.WARN,
+            f"Some authors are unknown: {unknown}. The policy allows unknown authors.",
         )
     else:
         outcome = GateOutcome(
             GateVerdict.FAIL,
-            f"Nobody can be kept from signing their own work while an author is unknown: {unknown}.",
-            "Add who is missing on the page of the version, and their addresses to their accounts; a "
-            "bot's address to a service account.",
+            f"Separation of duties cannot be enforced while an author is unknown: {unknown}.",
+            "Add the missing authors on the version's page, and add their email addresses to "
+            "their accounts. Add a bot's address to a service account.",
         )
     return GateFinding(gate, None, outcome, None)

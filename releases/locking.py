@@ -1,16 +1,16 @@
-"""Lock the row first: everything an action checks afterwards stays true until it commits."""
+"""Row lock for change requests. Actions take it first, so their checks stay true until commit."""
 
 from catalog.errors import NotFound
 from releases.models import ChangeRequest
 
 
 def lock_change_request(number: int) -> ChangeRequest:
-    """Return the change request with what actions need of it, its own row locked.
+    """Lock the change request's row and return it with the related objects that actions need.
 
     Raises:
-        NotFound: there is no such change request.
+        NotFound: the change request does not exist.
     """
-    found = (
+    change_request = (
         ChangeRequest.objects.select_for_update(of=("self",))
         .select_related(
             "project", "environment__project", "release__project", "statement", "requested_by"
@@ -18,6 +18,6 @@ def lock_change_request(number: int) -> ChangeRequest:
         .filter(pk=number)
         .first()
     )
-    if found is None:
-        raise NotFound(f"There is no change request CR-{number}.")
-    return found
+    if change_request is None:
+        raise NotFound(f"Change request CR-{number} does not exist.")
+    return change_request

@@ -1,7 +1,7 @@
-"""May a change request begin now? The part of the clearance check (``releases.clearance``) about time.
+"""Check whether a deployment may start now; the time-dependent part of ``releases.clearance``.
 
-It is about the moment. Gates and signatures decide before (``releases.evaluation``), and the queue of an
-environment only puts those in order that may begin.
+Gates and approvals are checked earlier (``releases.evaluation``). The environment's queue only
+orders the requests that may start.
 """
 
 from dataclasses import dataclass
@@ -16,7 +16,7 @@ from releases.start_holds.calendar import of_calendar
 
 @dataclass(frozen=True)
 class MayBegin:
-    """The answer."""
+    """The blockers of a change request's start at one point in time."""
 
     holds: tuple[StartHold, ...]
     calendar: Calendar
@@ -24,31 +24,31 @@ class MayBegin:
 
     @property
     def now(self) -> bool:
-        """Whether nothing holds it."""
+        """Whether nothing blocks the start."""
         return not self.holds
 
     @property
     def reasons(self) -> list[str]:
-        """Why not, a sentence each; and what of the calendar holds it when that has ended."""
-        then = of_calendar(self.calendar, self._free_from) if self._free_from else ()
-        return [hold.sentence for hold in (*self.holds, *then)]
+        """A message for each current blocker, and for the calendar restrictions that follow them."""
+        following = of_calendar(self.calendar, self._free_from) if self._free_from else ()
+        return [blocker.sentence for blocker in (*self.holds, *following)]
 
     @cached_property
     def next_opening(self) -> datetime | None:
-        """When it may begin; None if it may now, or nobody knows when."""
+        """The earliest start; None if it may start now or the time is unknown."""
         return self.calendar.opening(self._free_from) if self._free_from else None
 
     @cached_property
     def _free_from(self) -> datetime | None:
-        """When all that holds it now has ended, if that is known."""
-        ends = [hold.until for hold in self.holds if hold.until is not None]
+        """When all current blockers have ended, if known."""
+        ends = [blocker.until for blocker in self.holds if blocker.until is not None]
         return max(ends) if ends and len(ends) == len(self.holds) else None
 
     @property
     def look_again_at(self) -> datetime | None:
-        """When the result may change: the first hold ends, a freeze starts or a change window closes."""
+        """When the result may change: the first blocker ends, a freeze starts or a change window closes."""
         if self.holds:
-            times = [hold.until for hold in self.holds]
+            times = [blocker.until for blocker in self.holds]
         else:
             entries = self.calendar.entries
             spans = (entry.at(self.at) or entry.after(self.at) for entry in entries)
@@ -57,6 +57,6 @@ class MayBegin:
 
 
 def may_begin(change_request: ChangeRequest, *, at: datetime) -> MayBegin:
-    """Ask everything that can hold a start; reading only."""
+    """Collect everything that blocks the start. Read-only."""
     calendar = calendar_for(change_request, at=at)
     return MayBegin((*holds_of(change_request, at), *of_calendar(calendar, at)), calendar, at)

@@ -21,20 +21,20 @@ _OTHER_PRERELEASE: Final = re.compile(
 )
 
 
-def is_newer(one: ArtifactVersion, other: ArtifactVersion) -> bool:
+def is_newer(version: ArtifactVersion, other: ArtifactVersion) -> bool:
     """Return whether the first is newer than the second."""
-    first, second = parse_semver(one.version), parse_semver(other.version)
+    first, second = parse_semver(version.version), parse_semver(other.version)
     if first is not None and second is not None and first != second:
         return first > second
-    numbers, others = _leading_numbers(one.version), _leading_numbers(other.version)
+    numbers, others = _leading_numbers(version.version), _leading_numbers(other.version)
     if numbers is not None and others is not None and numbers != others:
         return numbers > others
-    return was_registered_later(one, other)
+    return was_registered_later(version, other)
 
 
-def was_registered_later(one: ArtifactVersion, other: ArtifactVersion) -> bool:
-    """Return whether the first was built when the second was there already, whatever they are called."""
-    return one.pk > other.pk
+def was_registered_later(version: ArtifactVersion, other: ArtifactVersion) -> bool:
+    """Return whether the first version was registered after the second, regardless of their labels."""
+    return version.pk > other.pk
 
 
 def parse_semver(label: str) -> Version | None:

@@ -1,4 +1,4 @@
-"""What people should know before they sign, although it holds nothing up: sentences for pages and the API."""
+"""Non-blocking warnings for approvers, shown on pages and in the API."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -13,16 +13,16 @@ from releases.quorum import could_ever_be_met
 from releases.step import Step
 
 TOLD_BEFORE: Final = timedelta(days=3)
-"""How early one reads of a freeze that is to come."""
+"""How far ahead to warn about an upcoming freeze."""
 LOOK_AHEAD = timedelta(days=14)
-"""So early it is said that nobody will be left to sign."""
+"""How far ahead to warn that absences will leave too few approvers."""
 
 
 def notices_of(evaluation: Evaluation, expires_at: datetime | None) -> list[str]:
-    """Return them, what weighs most first.
+    """Return the warnings, most important first.
 
     Args:
-        expires_at: when the request itself runs out.
+        expires_at: when the change request expires.
     """
     return [
         *_waived(evaluation),
@@ -39,129 +39,138 @@ def notices_of(evaluation: Evaluation, expires_at: datetime | None) -> list[str]
 
 
 def _waived(evaluation: Evaluation) -> Iterator[str]:
-    """What is accepted although a gate is against it: whoever signs accepts it too."""
-    begins = evaluation.start.next_opening
+    """Approvers implicitly accept waived gate failures, so list them."""
+    starts_at = evaluation.start.next_opening
     for finding in evaluation.gates:
         if finding.waiver is not None:
-            about = f" for {finding.item.artifact_version}" if finding.item else ""
+            subject = f" for {finding.item.artifact_version}" if finding.item else ""
             ends = finding.waiver.expires_at
-            early = ", and closes again before this may begin" if begins and ends <= begins else ""
+            early = (
+                ", which is before this change can start" if starts_at and ends <= starts_at else ""
+            )
             yield (
-                f"The gate {finding.gate}{about} is waived until {ends:%Y-%m-%d %H:%M} UTC{early}. "
-                f"It says: {finding.outcome.sentence}"
+                f"The gate {finding.gate}{subject} is waived until {ends:%Y-%m-%d %H:%M} "
+                f"UTC{early}. Its result: {finding.outcome.sentence}"
             )
 
 
 def _freezes_to_come(evaluation: Evaluation) -> Iterator[str]:
-    """What will hold it soon, and what becomes of it if it has begun by then."""
+    """Warn about the next freeze and its effect on a deployment in progress."""
     soon = evaluation.at + TOLD_BEFORE
     for freeze, span in evaluation.start.calendar.coming(evaluation.at, soon)[:1]:
-        result = "what ran before is put back"
+        result = "is rolled back"
         if freeze.under_way == UnderWay.FINISH:
-            result = "it is finished"
+            result = "continues"
         yield (
-            f"The freeze {freeze.name} begins on {span.starts:%Y-%m-%d %H:%M} UTC. If this has not begun by "
-            f"then, it waits; if it has, {result}."
+            f"The freeze {freeze.name} starts on {span.starts:%Y-%m-%d %H:%M} UTC. A "
+            f"deployment that has not started by then must wait; one in progress {result}."
         )
 
 
 def _standard(evaluation: Evaluation) -> Iterator[str]:
-    """Why people are asked although the policy has changes that approve themselves."""
+    """Explain why approval is required although the policy defines standard changes."""
     if evaluation.standard is not None and evaluation.standard.against:
-        yield f"This is no standard change. {' '.join(evaluation.standard.against)}"
+        yield f"This is not a standard change. {' '.join(evaluation.standard.against)}"
 
 
 def _nobody_left(evaluation: Evaluation) -> Iterator[str]:
-    """Too few people to sign from some day on, said while they are still there."""
+    """Warn in advance if absences will leave too few approvers."""
     policy, approvers = evaluation.policy, evaluation.approvers
     if policy is None or approvers is None or evaluation.quorum.met:
         return
-    signed = {each.person_id for each in evaluation.approvals}
+    approver_ids = {approval.person_id for approval in evaluation.approvals}
     spans = [span for away in approvers.away.values() for span in away]
     soon = evaluation.at + LOOK_AHEAD
-    for moment in sorted({max(begins, evaluation.at) for begins, _ in spans if begins < soon}):
-        gone = {person for person in approvers.away if approvers.away_until(person, moment)}
+    for time in sorted(
+        {max(starts_at, evaluation.at) for starts_at, _ in spans if starts_at < soon}
+    ):
+        absent = {person for person in approvers.away if approvers.away_until(person, time)}
         rules = [
-            replace(rule, eligible=rule.eligible - (gone - signed))
+            replace(rule, eligible=rule.eligible - (absent - approver_ids))
             for rule in approvers.quorum_rules(policy.approvals)
         ]
-        left = could_ever_be_met(rules)
-        if not left:
-            if moment == evaluation.at:
-                when, what = "now", "Whoever gives roles can name a deputy."
+        feasibility = could_ever_be_met(rules)
+        if not feasibility:
+            if time == evaluation.at:
+                when, advice = "now", "A user who manages roles can assign a delegate."
             else:
-                when, what = (
-                    f"from {moment:%Y-%m-%d %H:%M} UTC on",
-                    "Sign before, or name a deputy.",
+                when, advice = (
+                    f"from {time:%Y-%m-%d %H:%M} UTC",
+                    "Approve before then, or assign a delegate.",
                 )
-            yield f"Too many people are away {when}. {left.sentence} {what}"
+            yield f"Too many approvers are absent {when}. {feasibility.sentence} {advice}"
             return
 
 
 def _undone(evaluation: Evaluation) -> Iterator[str]:
-    """Newer things that it would replace, and later ones: a fix of an older line."""
-    undone = [(step, each) for step in evaluation.steps for each in step.undone]
-    back = [_named(step, each) for step, each in undone if step.goes_back_from(each)]
-    late = [_named(step, each) for step, each in undone if not step.goes_back_from(each)]
-    if back:
-        yield f"This goes back to what is older: {', '.join(back)}."
-    if late:
+    """Warn about replacing a newer version, or one built later, such as a hotfix of an older line."""
+    undone = [(step, deployed) for step in evaluation.steps for deployed in step.undone]
+    downgrades = [
+        _named(step, deployed) for step, deployed in undone if step.goes_back_from(deployed)
+    ]
+    built_later = [
+        _named(step, deployed) for step, deployed in undone if not step.goes_back_from(deployed)
+    ]
+    if downgrades:
+        yield f"This is a downgrade: {', '.join(downgrades)}."
+    if built_later:
         yield (
-            f"What runs there was built later, and what it mends may be missing here: {', '.join(late)}."
+            "The deployed version was built later and may contain fixes that this release "
+            f"lacks: {', '.join(built_later)}."
         )
 
 
 def _named(step: Step, present: Present) -> str:
-    doubt = "" if present.is_certain else " (it is not certain that it runs)"
-    return f"{present.version}{doubt} → {step.to.version}"
+    note = "" if present.is_certain else " (deployment unconfirmed)"
+    return f"{present.version}{note} → {step.to.version}"
 
 
 def _taken_back(evaluation: Evaluation) -> Iterator[str]:
-    """What the portal will do without being asked."""
+    """Announce an automatic rollback."""
     if evaluation.policy is not None and evaluation.policy.takes_back_by_itself:
         yield (
-            "If this arrives on a cluster and fails its verification, what ran before is put back, and the "
-            "portal asks for a rollback that keeps it there."
+            "If this change fails verification after deployment to a cluster, Gatehouse "
+            "restores the previous state and submits a rollback request to keep it."
         )
 
 
 def _was_barred(evaluation: Evaluation) -> Iterator[str]:
-    for each in evaluation.bars:
-        if lifted := each.bar.lifted_at:
+    for bar in evaluation.bars:
+        if lifted := bar.bar.lifted_at:
             yield (
-                f"{each.what} was barred on {each.bar.barred_at:%Y-%m-%d}, and the bar was lifted on "
-                f"{lifted:%Y-%m-%d}. Its page says why."
+                f"{bar.what} was quarantined from {bar.bar.barred_at:%Y-%m-%d} to "
+                f"{lifted:%Y-%m-%d}. See the Quarantine page for the reasons."
             )
 
 
 def _untried(evaluation: Evaluation) -> Iterator[str]:
-    """A change that does not wait for a target that cannot be asked goes on without its answer."""
+    """Warn that the dry run could not reach the target; rollbacks and emergencies proceed without it."""
     dry_run = evaluation.dry_run
     if dry_run is not None and dry_run.result == DryRunResult.NO_ANSWER:
         yield dry_run.obstacle
 
 
 def _runs_out(evaluation: Evaluation, expires_at: datetime | None) -> Iterator[str]:
-    begins = evaluation.start.next_opening
-    if begins is not None and expires_at is not None and begins >= expires_at:
+    starts_at = evaluation.start.next_opening
+    if starts_at is not None and expires_at is not None and starts_at >= expires_at:
         yield (
-            f"This runs out on {expires_at:%Y-%m-%d %H:%M} UTC, before it may begin. It has to be asked for "
-            "again then, or let through."
+            f"This request expires on {expires_at:%Y-%m-%d %H:%M} UTC, before it can start. "
+            "Submit it again later, or override the restriction."
         )
 
 
 def _signatures_run_out(evaluation: Evaluation) -> Iterator[str]:
-    """Signatures count for some time only, and the start may lie behind it."""
-    policy, begins = evaluation.policy, evaluation.start.next_opening
-    if begins is None or policy is None or not policy.approvals or not policy.approval_ttl_hours:
+    """Warn if approvals will expire before the earliest start."""
+    policy, starts_at = evaluation.policy, evaluation.start.next_opening
+    if starts_at is None or policy is None or not policy.approvals or not policy.approval_ttl_hours:
         return
-    enough_from = begins - timedelta(hours=policy.approval_ttl_hours)
-    if evaluation.at > enough_from and all(
-        each.given_at > enough_from for each in evaluation.approvals
+    valid_from = starts_at - timedelta(hours=policy.approval_ttl_hours)
+    if evaluation.at > valid_from and all(
+        approval.given_at > valid_from for approval in evaluation.approvals
     ):
         return
     yield (
-        f"A signature counts for {policy.approval_ttl_hours} hours, and this begins on "
-        f"{begins:%Y-%m-%d %H:%M} UTC at the earliest: one that was given before "
-        f"{enough_from:%Y-%m-%d %H:%M} UTC has to be given again."
+        f"Approvals are valid for {policy.approval_ttl_hours} hours, and this change cannot "
+        f"start before {starts_at:%Y-%m-%d %H:%M} UTC. Approvals given before "
+        f"{valid_from:%Y-%m-%d %H:%M} UTC must be renewed."
     )

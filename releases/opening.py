@@ -1,4 +1,4 @@
-"""Open what was sent: reports as they are, reports inside of signed statements, and reports beside one."""
+"""Unpack an upload: plain reports, reports inside signed attestations, and reports with a detached one."""
 
 import json
 from collections.abc import Iterable, Sequence
@@ -22,11 +22,11 @@ from releases.trusted_signers import trusts_of
 
 @dataclass(frozen=True)
 class Opened:
-    """The reports to read.
+    """The reports of an upload, ready to parse.
 
     Attributes:
-        signers: everybody trusted who signed all of them.
-        about: for each statement the digests that it is about.
+        signers: the trusted signers who signed all of them.
+        about: the subject digests of each attestation.
     """
 
     files: Sequence[SentFile]
@@ -43,77 +43,84 @@ def open_reports(
     limit: int,
     made_here: Sequence[Kind] | None = None,
 ) -> Opened:
-    """Find out who signed the files and what kind of report is in them.
+    """Verify the signatures and determine the evidence kind of the files.
 
     Args:
-        kind: found out where it is empty.
-        made_here: the kinds that were made on a page, if the caller has them already.
+        kind: detected from the content if empty.
+        made_here: the custom evidence kinds, if already loaded.
 
     Raises:
-        EvidenceRefused: a signature does not hold, or is of nobody whom the project trusts; unknown kind, or
-            several.
+        EvidenceRefused: a signature is invalid or untrusted, or the kind is unknown or ambiguous.
     """
-    asked = kind_sent_as(kind) if kind else None
-    also = () if asked else custom_kinds() if made_here is None else made_here
+    requested_kind = kind_sent_as(kind) if kind else None
+    also = () if requested_kind else custom_kinds() if made_here is None else made_here
     statements = {index: signed_in(file.stream) for index, file in enumerate(files)}
-    signed = [each for those in statements.values() for each in those]
+    signed = [attestation for group in statements.values() for attestation in group]
     plain = [file for index, file in enumerate(files) if not statements[index]]
     if not signed:
-        return Opened(files, asked or recognised(files[0].stream, limit=limit, also=also))
+        return Opened(files, requested_kind or recognised(files[0].stream, limit=limit, also=also))
     signers = _signers(signed, project)
     if plain:
-        about = [_besides(each, plain) for each in signed]
-        found = asked or recognised(plain[0].stream, limit=limit, also=also)
-        return Opened(plain, found, signers, about)
-    inside = [(file.name, each) for i, file in enumerate(files) for each in statements[i]]
-    found = asked or _kind_of_all(signed, limit, also)
-    reports = [SentFile(BytesIO(_read_by(found, each)), name) for name, each in inside]
-    return Opened(reports, found, signers, [each.about for each in signed])
+        subjects = [_besides(attestation, plain) for attestation in signed]
+        detected = requested_kind or recognised(plain[0].stream, limit=limit, also=also)
+        return Opened(plain, detected, signers, subjects)
+    embedded = [
+        (file.name, attestation) for i, file in enumerate(files) for attestation in statements[i]
+    ]
+    detected = requested_kind or _kind_of_all(signed, limit, also)
+    reports = [
+        SentFile(BytesIO(_read_by(detected, attestation)), name) for name, attestation in embedded
+    ]
+    return Opened(reports, detected, signers, [attestation.about for attestation in signed])
 
 
 def _signers(signed: Sequence[Signed], project: Project) -> list[Signer]:
     trusts = trusts_of(project)
     try:
-        first, *others = [signers_of(each, trusts) for each in signed]
+        first, *others = [signers_of(attestation, trusts) for attestation in signed]
     except NotVerified as error:
         raise EvidenceRefused.of("file", str(error)) from None
-    return [each for each in first if all(_is_among(each, those) for those in others)]
+    return [signer for signer in first if all(_is_among(signer, group) for group in others)]
 
 
 def _is_among(signer: Signer, others: Iterable[Signer]) -> bool:
-    return any(signer.trust == each.trust for each in others)
+    return any(signer.trust == other.trust for other in others)
 
 
 def _besides(signed: Signed, plain: Sequence[SentFile]) -> list[str]:
-    """Return what else a statement is about than the files beside it; it has to name each of them."""
+    """Return a detached attestation's subjects other than the report files, all of which it must name."""
     hashes = {f"sha256:{hash_of(file.stream)[0]}": file.name for file in plain}
-    left_out = [name for digest, name in hashes.items() if digest not in signed.about]
-    if left_out:
-        raise EvidenceRefused.of(
-            "file", f"The attestation does not name the SHA-256 of {left_out[0] or 'the report'}."
-        )
-    about = [digest for digest in signed.about if digest not in hashes]
-    if not about:
+    unlisted = [name for digest, name in hashes.items() if digest not in signed.about]
+    if unlisted:
         raise EvidenceRefused.of(
             "file",
-            "The attestation names the report only, and would fit every version: let it name the digest of "
-            "this version as well, as a second subject.",
+            f"The attestation does not list the SHA-256 of {unlisted[0] or 'the report'} as a subject.",
         )
-    return about
+    subjects = [digest for digest in signed.about if digest not in hashes]
+    if not subjects:
+        raise EvidenceRefused.of(
+            "file",
+            "The attestation's only subject is the report, so it would match any version. Add "
+            "this version's digest as a second subject.",
+        )
+    return subjects
 
 
 def _kind_of_all(signed: Sequence[Signed], limit: int, also: Sequence[Kind]) -> Kind:
-    found = {each.kind: each for each in (_kind_of(one, limit, also) for one in signed)}
-    if len(found) > 1:
-        names = ", ".join(sorted(found))
+    kinds = {
+        kind.kind: kind for kind in (_kind_of(attestation, limit, also) for attestation in signed)
+    }
+    if len(kinds) > 1:
+        names = ", ".join(sorted(kinds))
         raise EvidenceRefused.of(
-            "file", f"The file holds attestations of several kinds ({names}): send them one by one."
+            "file",
+            f"The file contains attestations of several kinds ({names}). Upload them separately.",
         )
-    return next(iter(found.values()))
+    return next(iter(kinds.values()))
 
 
 def _kind_of(signed: Signed, limit: int, also: Sequence[Kind]) -> Kind:
-    """Return the kind that the type of the statement names; else look at what is in it."""
+    """Detect the kind from the attestation's predicate type, or else from its content."""
     for kind in kinds_to_send():
         if signed.predicate_type.startswith(tuple(kind.predicate_types)):
             return kind
@@ -122,8 +129,8 @@ def _kind_of(signed: Signed, limit: int, also: Sequence[Kind]) -> Kind:
     except EvidenceRejected:
         raise EvidenceRefused.of(
             "kind",
-            f"The attestation holds {signed.predicate_type[:100] or 'something'}, which is no kind of report "
-            "that is known. Say which it is.",
+            "The attestation has the unknown predicate type "
+            f"{signed.predicate_type[:100] or '(none)'}. Specify the evidence kind.",
         ) from None
 
 

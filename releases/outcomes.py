@@ -1,19 +1,19 @@
-"""The words in which evidence and gates answer."""
+"""Outcomes of reports and verdicts of gates."""
 
 from django.db.models import TextChoices
 
 
 class EvidenceOutcome(TextChoices):
-    """What a report says by itself, before any policy reads it."""
+    """The outcome of a report itself, before any policy evaluates it."""
 
     PASS = "pass", "Passed"
     FAIL = "fail", "Failed"
     INCONCLUSIVE = "inconclusive", "Inconclusive"
-    ERROR = "error", "Could not be read"
+    ERROR = "error", "Unreadable"
 
 
 class GateVerdict(TextChoices):
-    """What a gate says about a release."""
+    """The result of a gate."""
 
     PASS = "pass", "Passed"
     WARN = "warn", "Warning"
@@ -24,5 +24,5 @@ class GateVerdict(TextChoices):
 
     @property
     def lets_through(self) -> bool:
-        """Nothing inconclusive passes: only these three do."""
+        """Only pass, warn and waived do not block; an inconclusive result does."""
         return self in {GateVerdict.PASS, GateVerdict.WARN, GateVerdict.WAIVED}

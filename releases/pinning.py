@@ -1,4 +1,4 @@
-"""Pin an environment. Called inside of an action that has locked it."""
+"""Pin an environment after a rollback. The caller must have locked the environment."""
 
 from django.utils import timezone
 
@@ -9,7 +9,7 @@ from releases.models import ChangeRequest, Pin
 
 
 def pin(rollback: ChangeRequest, *, by: User) -> Pin:
-    """Let the environment stay at what it was rolled back to."""
+    """Pin the environment to the rollback's release, replacing any earlier pin."""
     environment = rollback.environment
     Pin.objects.holding().filter(environment=environment).update(ended_at=timezone.now())
     pinned = Pin.objects.create(environment=environment, change_request=rollback)

@@ -1,4 +1,4 @@
-"""What is in an environment now, artifact by artifact, and what was; asked of the app above."""
+"""The versions deployed in an environment, now and in the past; provided by ``settings.DEPLOYED``."""
 
 from collections.abc import Collection
 from dataclasses import dataclass
@@ -13,22 +13,22 @@ from catalog.models import ArtifactVersion
 
 @dataclass(frozen=True, kw_only=True)
 class Present:
-    """A version that was put on an environment, and by which change request."""
+    """A version deployed to an environment, and the change request that deployed it."""
 
     environment_id: int
     version: ArtifactVersion
-    """With its artifact."""
+    """Loaded with its artifact."""
     release: str
     number: int
-    """Of the change request."""
+    """The change request's number."""
     since: datetime | None
     is_certain: bool = True
-    """Whether it arrived. If not, nobody can tell whether it runs there or what was there before."""
+    """False if the deployment ended in an unknown state, so this or the previous version may be live."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Span:
-    """From when until when certain bytes of an artifact ran somewhere; without an end they run now."""
+    """When an artifact's digest was live in an environment; open-ended if it still is."""
 
     environment_id: int
     artifact_id: int
@@ -37,7 +37,7 @@ class Span:
 
 
 class _Deployed(Protocol):
-    """What the app above answers."""
+    """The interface of the module named by ``settings.DEPLOYED``."""
 
     def present_in(
         self, environments: Collection[int], artifacts: Collection[int], *, before: int | None
@@ -55,10 +55,12 @@ def _deployed() -> _Deployed:
 def present_in(
     environments: Collection[int], artifacts: Collection[int], *, before: int | None = None
 ) -> list[Present]:
-    """Return, per environment and artifact, what was put there last, and what may be there since. One query.
+    """Return the last deployed version per environment and artifact; one query.
+
+    Later deployments with an unknown result are included.
 
     Args:
-        before: a deployment; what was there before it.
+        before: a deployment ID; return the state before that deployment.
     """
     if not environments or not artifacts:
         return []
@@ -66,5 +68,5 @@ def present_in(
 
 
 def spans_in(environments: Collection[int], versions: Collection[ArtifactVersion]) -> list[Span]:
-    """Return when the bytes of these versions ran there, oldest first. One query."""
+    """Return when the digests of these versions were live, oldest first; one query."""
     return _deployed().spans_in(environments, versions) if environments and versions else []

@@ -1,6 +1,7 @@
-"""Moves along the life cycle: the state and its event together, on a row that the caller has locked.
+"""State transitions of a change request, each recorded with its audit event.
 
-These are no actions. An action (or the carry-out) calls them inside its own transaction.
+These are not actions: an action or the deployment worker calls them in its own transaction, with
+the row locked.
 """
 
 from collections.abc import Iterator
@@ -19,7 +20,7 @@ from releases.states import FINAL, Verb
 
 def move(
     change_request: ChangeRequest,
-    verb: Verb,
+    transition: Verb,
     event: ReleaseEvent,
     *,
     by: User,
@@ -27,13 +28,13 @@ def move(
     private: dict[str, str] | None = None,
     **data: Any,
 ) -> Receipt:
-    """Take one step and record it.
+    """Apply one transition and record it.
 
     Raises:
-        IllegalTransition: the life cycle has no such step from here.
+        IllegalTransition: the transition is not allowed in the current state.
     """
     before = change_request.state
-    change_request.state = change_request.next_state(verb)
+    change_request.state = change_request.next_state(transition)
     change_request.state_since = timezone.now()
     if change_request.state in FINAL:
         change_request.blocking = []
@@ -67,10 +68,10 @@ def verify(change_request: ChangeRequest, *, by: User) -> None:
 
 
 def finish(change_request: ChangeRequest, *, by: User, what: str) -> None:
-    """Verifying → deployed; a rollback marks what it replaced as rolled back.
+    """Verifying → deployed. A rollback marks the requests it replaced as rolled back.
 
     Args:
-        what: for people, what was verified, such as "2 workloads run the approved digests".
+        what: a description of what was verified, such as "2 workloads run the approved digests".
     """
     if change_request.kind == ChangeKind.ROLLBACK:
         _mark_rolled_back(change_request, by=by)
@@ -89,45 +90,51 @@ def finish(change_request: ChangeRequest, *, by: User, what: str) -> None:
 
 
 def fail(change_request: ChangeRequest, *, by: User, why: str) -> None:
-    """Deploying or verifying → failed: a definite no, in the target's own words."""
+    """Deploying or verifying → failed, with the error that the target reported."""
     move(change_request, Verb.FAIL, ReleaseEvent.FAILED, by=by, outcome="failure", why=why)
     open_review(change_request, by=by)
 
 
 def abort(change_request: ChangeRequest, *, by: User, why: str) -> None:
-    """Deploying or verifying → aborted by freeze: nothing was wrong with the change itself."""
+    """Deploying or verifying → aborted by freeze. The change itself did not fail."""
     move(change_request, Verb.ABORT, ReleaseEvent.ABORTED, by=by, outcome="failure", why=why)
 
 
 def give_up(change_request: ChangeRequest, *, by: User, why: str) -> None:
-    """Deploying or verifying → errored: nobody could tell."""
+    """Deploying or verifying → errored: the result is unknown."""
     move(change_request, Verb.GIVE_UP, ReleaseEvent.ERRORED, by=by, outcome="error", why=why)
     open_review(change_request, by=by)
 
 
 def _mark_rolled_back(change_request: ChangeRequest, *, by: User) -> None:
-    """Mark what it replaced. Where it put only the same there again, nothing was rolled back."""
+    """Mark the replaced requests. Redeploying the same content rolls nothing back."""
     numbers = set(_replaced_by(change_request))
     if change_request.takes_back_id is not None or numbers:
         pin(change_request, by=by)
     replaced = ChangeRequest.objects.filter(pk__in=numbers, state="deployed").order_by("number")
-    for each in replaced.select_for_update(of=("self",)):
-        move(each, Verb.ROLL_BACK, ReleaseEvent.ROLLED_BACK, by=by, by_request=change_request.label)
+    for request in replaced.select_for_update(of=("self",)):
+        move(
+            request,
+            Verb.ROLL_BACK,
+            ReleaseEvent.ROLLED_BACK,
+            by=by,
+            by_request=change_request.label,
+        )
 
 
 def _replaced_by(rollback: ChangeRequest) -> Iterator[int]:
-    """Yield, artifact by artifact, what had put other bytes there: one content digest, however often."""
-    arrived = ChangeRequest.objects.filter(
+    """Yield, per artifact, the consecutive requests that deployed the content being replaced."""
+    deployed = ChangeRequest.objects.filter(
         environment=rollback.environment_id, deployed_at__isnull=False
     ).order_by("-deployed_at", "-number")
     for version in rollback.release.artifact_versions.all():
-        with_it = arrived.filter(release__artifact_versions__artifact=version.artifact_id)
-        last = with_it.values_list(
+        with_artifact = deployed.filter(release__artifact_versions__artifact=version.artifact_id)
+        last = with_artifact.values_list(
             "release__content_digest", "release__artifact_versions__digest"
         ).first()
         if last is None or last[1] == version.digest:
             continue
-        others = with_it.exclude(release__content_digest=last[0])
+        others = with_artifact.exclude(release__content_digest=last[0])
         before = others.values_list("deployed_at", flat=True).first()
-        in_a_row = with_it.filter(deployed_at__gt=before) if before else with_it
-        yield from in_a_row.values_list("number", flat=True)
+        consecutive = with_artifact.filter(deployed_at__gt=before) if before else with_artifact
+        yield from consecutive.values_list("number", flat=True)

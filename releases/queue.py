@@ -1,4 +1,4 @@
-"""The nudges of decisions."""
+"""Enqueue the background tasks for change requests."""
 
 from catalog.nudges import nudge
 
@@ -9,20 +9,20 @@ JUDGE_VERSION = "deployments.judge_version"
 
 
 def nudge_carry_out(number: int) -> None:
-    """Let a worker carry out the change request."""
+    """Enqueue the deployment of the change request."""
     nudge(CARRY_OUT, number)
 
 
 def nudge_reevaluation(number: int) -> None:
-    """Let a worker evaluate the change request again."""
+    """Enqueue a re-evaluation of the change request."""
     nudge(REEVALUATE, number)
 
 
 def nudge_dry_run(number: int) -> None:
-    """Let a worker ask the target whether it would take the change request."""
+    """Enqueue a dry run against the deployment target."""
     nudge(DRY_RUN, number)
 
 
 def nudge_judging(artifact_version_id: int) -> None:
-    """Let a worker look whether gates still let through what runs of this version."""
+    """Enqueue a check of whether this version still passes its gates where it is deployed."""
     nudge(JUDGE_VERSION, artifact_version_id)

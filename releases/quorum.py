@@ -1,15 +1,15 @@
-"""Several approval rules, one signature per person: a matching, never a count.
+"""Assign approvers to approval rules by bipartite matching.
 
-A person who may sign for two rules counts for one of them at most, and which one is decided when
-the question is asked, over everybody who has signed. So the order of approvals cannot matter, and
-no early signature can make a request impossible (docs/adr/0004).
+A user who is eligible for two rules counts for at most one. The assignment is recomputed over all
+approvers each time, so the order of approvals does not matter and an early approval cannot make a
+request impossible to approve (docs/adr/0004).
 
-A rule that needs two people has two seats. Seats are filled along augmenting paths, scarce rules
-first. Seats form a transversal matroid, so a seat once filled stays filled when more people sign:
-`given` never goes down.
+A rule that needs two users has two seats. Seats are filled along augmenting paths, rules with the
+fewest eligible users first. Seats form a transversal matroid, so a filled seat stays filled when
+more users approve: `given` never decreases.
 
-Two people may count once (a person and their delegate). Both may approve; the best matching that seats
-at most one of them decides.
+A user and their delegate count once. Both may approve; the best matching that seats at most one of
+them decides.
 """
 
 from collections import deque
@@ -24,9 +24,9 @@ Seat: TypeAlias = tuple[str, int]
 
 @dataclass(frozen=True, slots=True)
 class Rule(Generic[Person]):
-    """`required` different people out of `eligible` have to sign.
+    """`required` different users out of `eligible` must approve.
 
-    `count_once` are pairs of people of whom only one counts, across all rules.
+    `count_once` are pairs of users of whom only one counts, across all rules.
     """
 
     name: str
@@ -36,12 +36,12 @@ class Rule(Generic[Person]):
 
     def __post_init__(self) -> None:
         if self.required < 1:
-            raise ValueError(f"Rule {self.name} must need at least one person.")
+            raise ValueError(f"Rule {self.name} must require at least one approver.")
 
 
 @dataclass(frozen=True, slots=True)
 class RuleStanding(Generic[Person]):
-    """How far one rule is; `signed_by` are the people who count for it, in order."""
+    """The progress of one rule; `signed_by` are the approvers assigned to it, sorted."""
 
     name: str
     required: int
@@ -52,7 +52,7 @@ class RuleStanding(Generic[Person]):
 
 @dataclass(frozen=True, slots=True)
 class Quorum(Generic[Person]):
-    """`rules` in the order they were asked in; `assignment` says for which rule a person counts."""
+    """The progress of all `rules`, in input order; `assignment` maps each counted approver to a rule."""
 
     met: bool
     rules: tuple[RuleStanding[Person], ...]
@@ -61,9 +61,9 @@ class Quorum(Generic[Person]):
 
 @dataclass(frozen=True, slots=True)
 class Possibility:
-    """Whether some group of people could meet all rules; when not, which rules cannot be met.
+    """Whether any group of users could meet all rules.
 
-    `rules` together need `needed` different people and only `available` may sign for them.
+    If not, `rules` together need `needed` different users, and only `available` are eligible.
     """
 
     possible: bool
@@ -77,35 +77,37 @@ class Possibility:
 
 
 def solve(rules: Sequence[Rule[Person]], approvers: AbstractSet[Person]) -> Quorum[Person]:
-    """Give every approver to one rule at most, so that as many signatures count as can.
+    """Assign each approver to at most one rule, so that as many approvals as possible count.
 
-    The answer depends on the sets alone. Raises ValueError when two rules share a name.
+    The result is independent of order. Raises ValueError if two rules share a name.
     """
     seated = _seat(rules, approvers)
-    standings = tuple(_standing(rule, seated) for rule in rules)
+    progress = tuple(_standing(rule, seated) for rule in rules)
     assignment = {person: rule for person, (rule, _) in sorted(seated.items())}
-    return Quorum(all(not rule.missing for rule in standings), standings, assignment)
+    return Quorum(all(not rule.missing for rule in progress), progress, assignment)
 
 
 def could_ever_be_met(rules: Sequence[Rule[Person]]) -> Possibility:
-    """Answer Hall's question: whether there is a group of people whose signatures meet all rules.
+    """Check Hall's condition: whether some group of eligible users can meet all rules.
 
-    An empty set of eligible people makes its rule impossible.
+    A rule without eligible users can never be met.
     """
-    everybody = _everybody(rules)
-    seated = _match(rules, everybody)
+    all_eligible = _everybody(rules)
+    seated = _match(rules, all_eligible)
     for rule in _scarce_first(rules):
         empty = _first_empty_seat(rule, seated)
         if empty is not None:
             return _shortfall(_tight_rules(rules, seated, empty))
-    if _pairs(rules) and (available := len(_seat(rules, everybody))) < len(seated):
+    if _pairs(rules) and (available := len(_seat(rules, all_eligible))) < len(seated):
         return Possibility(
             possible=False,
             rules=tuple(rule.name for rule in rules),
             needed=len(seated),
             available=available,
-            sentence=f"The approval rules need {len(seated)} independent people, but the eligible "
-            f"approvers count as {available}: a person and their delegate count once.",
+            sentence=(
+                f"The approval rules need {len(seated)} independent approvers, but the eligible "
+                f"users count as {available}: a user and their delegate count once."
+            ),
         )
     return Possibility(possible=True)
 
@@ -113,21 +115,21 @@ def could_ever_be_met(rules: Sequence[Rule[Person]]) -> Possibility:
 def who_could_help(
     rules: Sequence[Rule[Person]], approvers: AbstractSet[Person]
 ) -> frozenset[Person]:
-    """Return everybody whose signature, added now, would bring the quorum nearer."""
-    signed = frozenset(approvers)
-    seated = _seat(rules, signed)
+    """Return the users whose approval, added now, would count toward the quorum."""
+    approved = frozenset(approvers)
+    seated = _seat(rules, approved)
     open_rules = [rule for rule in rules if _standing(rule, seated).missing]
 
     def helps(person: Person) -> bool:
-        if len(_seat(rules, signed | {person})) > len(seated):
+        if len(_seat(rules, approved | {person})) > len(seated):
             return True
         # Taking a partner's place helps too, if it fills a rule that the partner cannot fill.
-        partners = partners_of(person, rules) & signed
+        partners = partners_of(person, rules) & approved
         return bool(partners) and any(
             person in rule.eligible and not partners & rule.eligible for rule in open_rules
         )
 
-    return frozenset(filter(helps, _everybody(rules) - signed))
+    return frozenset(filter(helps, _everybody(rules) - approved))
 
 
 def partners_of(person: Person, rules: Iterable[Rule[Person]]) -> set[Person]:
@@ -170,22 +172,24 @@ def _seat(rules: Sequence[Rule[Person]], approvers: AbstractSet[Person]) -> dict
 
 def _match(rules: Sequence[Rule[Person]], approvers: AbstractSet[Person]) -> dict[Person, Seat]:
     ordered = _scarce_first(rules)
-    signers = {rule.name: sorted(rule.eligible & approvers) for rule in ordered}
+    candidates = {rule.name: sorted(rule.eligible & approvers) for rule in ordered}
     seated: dict[Person, Seat] = {}
     for rule in ordered:
         for number in range(rule.required):
-            if not _fill((rule.name, number), signers, seated):
+            if not _fill((rule.name, number), candidates, seated):
                 break
     return seated
 
 
-def _fill(seat: Seat, signers: Mapping[str, Sequence[Person]], seated: dict[Person, Seat]) -> bool:
-    """Fill `seat`, moving people along the shortest augmenting path if need be."""
+def _fill(
+    seat: Seat, candidates: Mapping[str, Sequence[Person]], seated: dict[Person, Seat]
+) -> bool:
+    """Fill `seat`, moving approvers along the shortest augmenting path if necessary."""
     moved_from: dict[Person, Seat] = {}
     waiting = deque([seat])
     while waiting:
         current = waiting.popleft()
-        for person in signers[current[0]]:
+        for person in candidates[current[0]]:
             if person in moved_from:
                 continue
             moved_from[person] = current
@@ -199,17 +203,19 @@ def _fill(seat: Seat, signers: Mapping[str, Sequence[Person]], seated: dict[Pers
 def _move(
     person: Person, seat: Seat, moved_from: Mapping[Person, Seat], seated: dict[Person, Seat]
 ) -> None:
-    sitting = {where: who for who, where in seated.items()}
+    occupants = {occupied: occupant for occupant, occupied in seated.items()}
     while True:
         target = moved_from[person]
         seated[person] = target
         if target == seat:
             return
-        person = sitting[target]
+        person = occupants[target]
 
 
 def _standing(rule: Rule[Person], seated: Mapping[Person, Seat]) -> RuleStanding[Person]:
-    signed_by = tuple(sorted(who for who, (name, _) in seated.items() if name == rule.name))
+    signed_by = tuple(
+        sorted(occupant for occupant, (name, _) in seated.items() if name == rule.name)
+    )
     given = len(signed_by)
     return RuleStanding(rule.name, rule.required, given, rule.required - given, signed_by)
 
@@ -251,14 +257,14 @@ def _shortfall(tight: Sequence[Rule[Person]]) -> Possibility:
 
 
 def _shortfall_sentence(names: Sequence[str], needed: int, available: int) -> str:
-    may_sign = {0: "nobody may sign", 1: "only one person may sign"}.get(
-        available, f"only {available} people may sign"
+    eligibility = {0: "no user is eligible for", 1: "only one user is eligible for"}.get(
+        available, f"only {available} users are eligible for"
     )
     if len(names) == 1:
-        people = "one person" if needed == 1 else f"{needed} people"
-        return f"Rule {names[0]} needs {people}, but {may_sign} it."
-    listed = f"{', '.join(names[:-1])} and {names[-1]}"
+        people = "one approver" if needed == 1 else f"{needed} approvers"
+        return f"Rule {names[0]} needs {people}, but {eligibility} it."
+    rule_names = f"{', '.join(names[:-1])} and {names[-1]}"
     return (
-        f"Rules {listed} together need {needed} different people, but {may_sign} them; "
-        "one person counts for one rule."
+        f"Rules {rule_names} together need {needed} different approvers, but {eligibility} them. "
+        "Each approver counts for one rule only."
     )

@@ -30,20 +30,20 @@ from releases.standing_reports import label_of, said_by
 from releases.storage import open_bytes
 
 MOST_COUNTING: Final = 1000
-"""Reports of one kind about one thing: gates read all of them, and what people sign names each."""
+"""The limit per kind and subject. Gates read all current reports, and the approval statement lists each."""
 OLD_CLIENT_CALL: Final = timedelta(minutes=5)
 """Uploads of a client that does not send ``sent_with`` count as one call for this long."""
 
 
 @dataclass(frozen=True, slots=True)
 class Upload:
-    """What the sender says about an upload.
+    """Metadata that the client sends with an upload.
 
     Attributes:
-        path: where the sender has the file.
+        path: the file's path on the client.
         sent_with: SHA-256 of all files of the same client call.
-        from_old_client: whether the client sends several files in one call without saying so.
-        replaces: ids of reports that the sender withdraws explicitly.
+        from_old_client: whether the client sends several files in one call without declaring it.
+        replaces: IDs of reports that the client withdraws explicitly.
     """
 
     path: str = ""
@@ -67,23 +67,23 @@ def replace_earlier(evidence: Evidence, parsed: Parsed, upload: Upload) -> list[
     earlier = list(_beside(evidence).select_related("run", "added_by"))
     evidence.run = _run_of(evidence, parsed, path=upload.path)
     evidence.run.save(force_insert=True)
-    gone = _withdrawn(earlier, evidence, upload.replaces)
+    replaced = _withdrawn(earlier, evidence, upload.replaces)
     candidates = [
         report
         for report in earlier
-        if report not in gone and not _is_of_same_call(report, evidence, upload)
+        if report not in replaced and not _is_of_same_call(report, evidence, upload)
     ]
-    gone += _reruns(candidates, evidence, parsed)
-    if len(earlier) - len(gone) >= MOST_COUNTING:
+    replaced += _reruns(candidates, evidence, parsed)
+    if len(earlier) - len(replaced) >= MOST_COUNTING:
         raise EvidenceRefused.of(
             "file",
-            f"{MOST_COUNTING} reports of this kind count already. Send the files of a run in one call: then "
-            "they are one report.",
+            f"There are already {MOST_COUNTING} current reports of this kind. Upload all files of "
+            "a run in one call, so that they form one report.",
         )
-    ids = [report.pk for report in gone]
+    ids = [report.pk for report in replaced]
     Evidence.objects.filter(pk__in=ids).update(replaced_by=evidence)
     ReportRun.objects.filter(pk__in=ids).delete()
-    return gone
+    return replaced
 
 
 def identify_earlier(evidence: Evidence) -> None:
@@ -167,7 +167,7 @@ def _withdrawn(
         if not _may_withdraw(report, later):
             raise EvidenceRefused.of(
                 "replaces",
-                f"Report {report.pk} came from CI, so a person cannot withdraw it. Rerun the check, "
+                f"Report {report.pk} came from CI, so a user cannot withdraw it. Rerun the check, "
                 "withdraw the report from the pipeline, or request a waiver.",
             )
     return withdrawn
@@ -195,10 +195,10 @@ def _is_of_same_call(earlier: Evidence, later: Evidence, upload: Upload) -> bool
 
 
 def _reruns(earlier: Sequence[Evidence], later: Evidence, parsed: Parsed) -> list[Evidence]:
-    """Return the earlier reports of which nothing is left."""
+    """Return the earlier reports that the later one replaces completely."""
     kind = kind_named(later.kind)
     # Unreadable reports from before reports had names: the next one of their kind replaces them.
-    gone = [report for report in earlier if not report.named_by]
+    replaced = [report for report in earlier if not report.named_by]
     matches, unnamed = [], []
     for report in earlier:
         if not report.named_by or kind.is_newer(report.facts, later.facts):
@@ -208,8 +208,8 @@ def _reruns(earlier: Sequence[Evidence], later: Evidence, parsed: Parsed) -> lis
         elif kind.tracks_cases or _is_unnamed_rerun(report, later, kind):
             unnamed.append(report)
     rerun = list(_trim(unnamed, parsed, kind))
-    (gone if kind.tracks_cases else matches).extend(rerun)
-    return [*gone, *_one_per_check(matches, later)]
+    (replaced if kind.tracks_cases else matches).extend(rerun)
+    return [*replaced, *_one_per_check(matches, later)]
 
 
 def _is_named_rerun(earlier: Evidence, later: Evidence, kind: Kind) -> bool:
@@ -275,14 +275,16 @@ def _one_per_check(matches: Iterable[Evidence], later: Evidence) -> Iterator[Evi
 def _trim(earlier: Sequence[Evidence], parsed: Parsed, kind: Kind) -> Iterator[Evidence]:
     """Yield the unnamed reports of which nothing is left; store what is left of the others."""
     before = [replace(said_by(report), ran=bytes(_stored_run(report).ran)) for report in earlier]
-    for report, was, left in zip(earlier, before, kind.what_stays(before, parsed), strict=True):
-        if left is None:
+    for report, previous, remainder in zip(
+        earlier, before, kind.what_stays(before, parsed), strict=True
+    ):
+        if remainder is None:
             yield report
-        elif left is not was:
+        elif remainder is not previous:
             report.remainder = {
-                "outcome": str(left.outcome),
-                "facts": dict(left.facts),
-                "summary": left.summary,
+                "outcome": str(remainder.outcome),
+                "facts": dict(remainder.facts),
+                "summary": remainder.summary,
             }
             report.save(update_fields=["remainder"])
-            ReportRun.objects.filter(pk=report.pk).update(ran=left.ran)
+            ReportRun.objects.filter(pk=report.pk).update(ran=remainder.ran)

@@ -1,9 +1,9 @@
-"""What a policy would have done to the change requests of the last months, had it been in force.
+"""Replay recent change requests against a policy, to show what it would have decided. Read-only.
 
-Each is judged by what there was when it was judged last: reports that counted then, what ran elsewhere, who
-made it. Who holds which role is asked of today. What cannot be told afterwards (a comparison with what served
-then, a model card as it was) is taken from the request's own gates if these asked the very same, and is said
-to be open if not. Reading only.
+Each request is evaluated on the data of its last evaluation: the reports that were current, the
+prior deployments and the contributors. Role memberships are today's. Gates whose inputs have no
+history (comparisons, model cards) reuse the stored result if the gate is identical, and are
+otherwise reported as undetermined.
 """
 
 from collections import defaultdict
@@ -44,7 +44,7 @@ from releases.step import Step
 
 WINDOW: Final = timedelta(days=90)
 MOST: Final = 5000
-"""Requests that one replay looks at, the newest."""
+"""A replay covers at most this many of the newest requests."""
 AT_ONCE: Final = 500
 _OF_ITEMS: Final = (
     "release_id", "artifact_version__version", "artifact_version__digest",
@@ -59,7 +59,7 @@ _OF_REPORTS: Final = (
 
 @dataclass(frozen=True)
 class Case:
-    """One change request that it would have gone otherwise with."""
+    """A change request whose result would have been different."""
 
     number: int
     release: str
@@ -69,7 +69,7 @@ class Case:
 
 @dataclass
 class AskedRule:
-    """How often a rule of the policy would have asked, and how often it did."""
+    """How often an approval rule would have applied, and how often it did."""
 
     rule: ApprovalRule
     asked: int = 0
@@ -78,13 +78,13 @@ class AskedRule:
 
 @dataclass
 class Replay:
-    """What it would have done.
+    """The result of a replay.
 
     Attributes:
-        blocked: went through their gates then, and would not have.
-        freed: were held up then, and would not have been.
-        unsignable: too few people could have signed, of those who hold the roles today.
-        open: it cannot be told afterwards, and why.
+        blocked: passed their gates, but would have been blocked.
+        freed: were blocked, but would have passed.
+        unsignable: would have too few eligible approvers with today's roles.
+        open: cannot be determined after the fact.
     """
 
     total: int = 0
@@ -93,13 +93,13 @@ class Replay:
     unsignable: list[Case] = field(default_factory=list)
     open: list[Case] = field(default_factory=list)
     standard: int = 0
-    """How many would have approved themselves."""
+    """How many would have been standard changes."""
     rules: dict[str, AskedRule] = field(default_factory=dict)
     has_more: bool = False
 
 
 def replay(policy: Policy, environment: Environment, *, since: datetime | None = None) -> Replay:
-    """Judge the environment's change requests since then (90 days) as if this were its own policy.
+    """Replay the environment's requests (default: the last 90 days) as if this were its own policy.
 
     The active baselines apply as well.
     """
@@ -114,22 +114,22 @@ def replay_effective(
     policy = effective.policy
     if policy is None:
         return Replay()
-    begins = since or timezone.now() - WINDOW
-    asked = ChangeRequest.objects.filter(environment=environment, requested_at__gte=begins)
-    numbers = list(asked.order_by("-number").values_list("number", flat=True)[: MOST + 1])
-    found = Replay(has_more=len(numbers) > MOST)
-    judge = _Judge(effective, policy, environment)
+    start_time = since or timezone.now() - WINDOW
+    queryset = ChangeRequest.objects.filter(environment=environment, requested_at__gte=start_time)
+    numbers = list(queryset.order_by("-number").values_list("number", flat=True)[: MOST + 1])
+    replay_result = Replay(has_more=len(numbers) > MOST)
+    replayer = _Judge(effective, policy, environment)
     for start in range(0, min(len(numbers), MOST), AT_ONCE):
-        chosen = numbers[start : start + AT_ONCE]
-        past = _Past.of(chosen[: MOST - start], policy, environment)
+        batch = numbers[start : start + AT_ONCE]
+        past = _Past.of(batch[: MOST - start], policy, environment)
         for request in past.requests:
-            judge.judge(request, past, found)
-    return found
+            replayer.judge(request, past, replay_result)
+    return replay_result
 
 
 @dataclass(frozen=True)
 class _Past:
-    """What there was, read for many requests at once."""
+    """The historical data for a batch of change requests."""
 
     requests: Sequence[ChangeRequest]
     items: Mapping[int, Sequence[ReleaseItem]]
@@ -142,7 +142,7 @@ class _Past:
 
     @classmethod
     def of(cls, numbers: Sequence[int], policy: Policy, environment: Environment) -> "_Past":
-        """Read it; a constant number of queries."""
+        """Load the data in a constant number of queries."""
         requests = list(
             ChangeRequest.objects.filter(pk__in=numbers)
             .select_related("release", "requested_by")
@@ -155,12 +155,16 @@ class _Past:
                 "requested_by__first_name", "requested_by__last_name",
             )
         )  # fmt: skip
-        releases = {each.release_id for each in requests}
+        releases = {request.release_id for request in requests}
         items: dict[int, list[ReleaseItem]] = defaultdict(list)
         of_release = ReleaseItem.objects.filter(release__in=releases)
         for item in of_release.select_related("artifact_version__artifact").only(*_OF_ITEMS):
             items[item.release_id].append(item)
-        versions = {each.artifact_version_id for found in items.values() for each in found}
+        versions = {
+            release_item.artifact_version_id
+            for release_items in items.values()
+            for release_item in release_items
+        }
         kinds = {gate.evidence for gate in policy.gates if gate.evidence}
         results: dict[int, list[GateResult]] = defaultdict(list)
         for result in GateResult.objects.filter(change_request__in=numbers).only(*_OF_RESULTS):
@@ -169,7 +173,7 @@ class _Past:
         contributors = Contributor.objects.filter(change_request__in=numbers)
         for number, person in contributors.values_list("change_request", "person"):
             makers[number].add(person)
-        digests = {each.release.content_digest for each in requests}
+        digests = {request.release.content_digest for request in requests}
         return cls(
             requests,
             items,
@@ -184,30 +188,32 @@ class _Past:
 def _reports(
     versions: AbstractSet[int], releases: AbstractSet[int], kinds: AbstractSet[str]
 ) -> Mapping[tuple[str, int, str], Sequence[Evidence]]:
-    found: dict[tuple[str, int, str], list[Evidence]] = defaultdict(list)
+    by_subject: dict[tuple[str, int, str], list[Evidence]] = defaultdict(list)
     if not kinds:
-        return found
-    about = Q(is_about_content(versions)) | Q(release__in=releases)
-    rows = Evidence.objects.with_labels().filter(about, kind__in=kinds).only(*_OF_REPORTS)
+        return by_subject
+    condition = Q(is_about_content(versions)) | Q(release__in=releases)
+    rows = Evidence.objects.with_labels().filter(condition, kind__in=kinds).only(*_OF_REPORTS)
     rows = rows.annotate(
         replaced_at=F("replaced_by__added_at"), is_manual=Q(added_by__kind=UserKind.PERSON)
     )
     for (version, kind), reports in group_by_version(rows.order_by("pk")).items():
         for row in reports:
             key = ("version", version) if version else ("release", row.release_id or 0)
-            found[*key, kind].append(row)
-    return found
+            by_subject[*key, kind].append(row)
+    return by_subject
 
 
 def _verified(
     environment: Environment, policy: Policy, digests: AbstractSet[str]
 ) -> Mapping[tuple[str, str], datetime]:
-    places = [name for requires in policy.promotion_requirements for name in requires.verified_in]
-    if not places:
+    environment_names = [
+        name for requires in policy.promotion_requirements for name in requires.verified_in
+    ]
+    if not environment_names:
         return {}
     ended = ChangeRequest.objects.filter(
         project=environment.project_id,
-        environment__in=Environment.objects.called(places),
+        environment__in=Environment.objects.called(environment_names),
         release__content_digest__in=digests,
         deployed_at__isnull=False,
     )
@@ -220,7 +226,7 @@ def _verified(
 
 
 class _Judge:
-    """One policy in one environment."""
+    """Replays change requests against one policy in one environment."""
 
     def __init__(
         self, effective: EffectivePolicy, policy: Policy, environment: Environment
@@ -233,32 +239,34 @@ class _Judge:
         self._gates_then: dict[tuple[int | None, str], Mapping[str, Any]] = {}
         self._signable: dict[Any, str] = {}
 
-    def judge(self, request: ChangeRequest, past: _Past, found: Replay) -> None:
-        """Put the request where it belongs."""
+    def judge(self, request: ChangeRequest, past: _Past, replay_result: Replay) -> None:
+        """Evaluate the request and add it to the matching category of the result."""
         results = past.results.get(request.pk, ())
         if not results:
-            return  # it was withdrawn before any gate was asked, or had no policy
-        found.total += 1
-        went = all(GateVerdict(each.outcome).lets_through for each in results)
-        said = list(self._gates(request, past, results))
-        against = [why for outcome, why in said if outcome and not outcome.lets_through]
-        open_ = [why for outcome, why in said if outcome is None]
-        if against:
-            found.blocked += [_case(request, " ".join(against))] if went else []
-        elif open_:
-            found.open.append(_case(request, " ".join(open_)))
+            return  # it was withdrawn before its first evaluation, or had no policy
+        replay_result.total += 1
+        passed = all(GateVerdict(result.outcome).lets_through for result in results)
+        verdicts = list(self._gates(request, past, results))
+        failures = [
+            message for outcome, message in verdicts if outcome and not outcome.lets_through
+        ]
+        undetermined = [message for outcome, message in verdicts if outcome is None]
+        if failures:
+            replay_result.blocked += [_case(request, " ".join(failures))] if passed else []
+        elif undetermined:
+            replay_result.open.append(_case(request, " ".join(undetermined)))
         else:
-            found.freed += [] if went else [_case(request, _held_then(results))]
-            clean = all(outcome == GateVerdict.PASS for outcome, _ in said)
+            replay_result.freed += [] if passed else [_case(request, _held_then(results))]
+            clean = all(outcome == GateVerdict.PASS for outcome, _ in verdicts)
             policy, standard = self.policy.of_kind(request.kind), None
             if clean and request.running is not None:
                 policy, standard = self.effective.apply_standard_changes(
                     policy, request.kind, lambda section: self._standard(section, request, past)
                 )
             if standard and standard.is_standard:
-                found.standard += 1
+                replay_result.standard += 1
             else:
-                self._ask(request, policy, past, found)
+                self._ask(request, policy, past, replay_result)
 
     def _standard(self, section: Standard, request: ChangeRequest, past: _Past) -> StandardResult:
         """Classify the request against the versions that were live at its last evaluation."""
@@ -266,38 +274,42 @@ class _Judge:
         steps = []
         for item in past.items[request.release_id]:
             to = item.artifact_version
-            there = [each for each in request.running or () if each["artifact"] == to.artifact.name]
-            steps.append(Step(to, tuple(_present(each, to) for each in there)))
+            deployed = [
+                entry for entry in request.running or () if entry["artifact"] == to.artifact.name
+            ]
+            steps.append(Step(to, tuple(_present(entry, to) for entry in deployed)))
         return judge_standard(section, request, steps, (), past.outcomes)
 
-    def _ask(self, request: ChangeRequest, policy: Policy, past: _Past, found: Replay) -> None:
+    def _ask(
+        self, request: ChangeRequest, policy: Policy, past: _Past, replay_result: Replay
+    ) -> None:
         asked_then = {rule["name"] for rule in request.rules}
         for rule in policy.approvals:
-            asked_rule = found.rules.setdefault(rule.name, AskedRule(rule))
+            asked_rule = replay_result.rules.setdefault(rule.name, AskedRule(rule))
             asked_rule.asked += 1
             asked_rule.asked_then += rule.name in asked_then
         if sentence := self._short_of(policy, past.makers.get(request.pk, set())):
-            found.unsignable.append(_case(request, sentence))
+            replay_result.unsignable.append(_case(request, sentence))
 
     def _short_of(self, policy: Policy, makers: AbstractSet[int]) -> str:
         key = policy.approvals
         if key not in self._holders:
             self._holders[key] = holders_at(self.environment, policy.approvals).holders
         holders = self._holders[key]
-        concerned = frozenset(makers & frozenset[int]().union(*holders.values()))
-        if (key, concerned) not in self._signable:
+        excluded = frozenset(makers & frozenset[int]().union(*holders.values()))
+        if (key, excluded) not in self._signable:
             rules = [
-                Rule(rule.name, rule.required, holders[rule.name] - concerned)
+                Rule(rule.name, rule.required, holders[rule.name] - excluded)
                 for rule in policy.approvals
             ]
-            self._signable[key, concerned] = could_ever_be_met(rules).sentence
-        return self._signable[key, concerned]
+            self._signable[key, excluded] = could_ever_be_met(rules).sentence
+        return self._signable[key, excluded]
 
     def _gates(
         self, request: ChangeRequest, past: _Past, results: Sequence[GateResult]
     ) -> Iterator[tuple[GateVerdict | None, str]]:
         at = request.state_since if request.state in FINAL else self.now
-        waived = {each.name for each in results if each.outcome == GateVerdict.WAIVED}
+        waived = {result.name for result in results if result.outcome == GateVerdict.WAIVED}
         items = past.items[request.release_id]
         context = Context(
             project=self.environment.project.slug,
@@ -310,22 +322,22 @@ class _Judge:
                 continue
             for item in items:
                 version = item.artifact_version
-                seen = Item(
+                gate_item = Item(
                     version.artifact.name, version.artifact.kind, version.version, version.digest
                 )
-                if not gate.applies_to.includes(seen):
+                if not gate.applies_to.includes(gate_item):
                     continue
                 if _needs_the_past(gate):
                     yield self._as_then(gate, request, item, results)
                     continue
                 reports = Reports(_counted(past, gate, item, at))
-                said = evaluate_on_reports(
-                    gate, seen, reports.seen, context, at, missing=reports.missing
+                outcome = evaluate_on_reports(
+                    gate, gate_item, reports.seen, context, at, missing=reports.missing
                 )
                 manual = [row for row in reports.rows if row.is_manual]  # type: ignore[attr-defined]  # annotated
                 if gate.require_ci and manual:
-                    said = block_manual_evidence(said, seen, manual)
-                yield said.outcome, said.sentence
+                    outcome = block_manual_evidence(outcome, gate_item, manual)
+                yield outcome.outcome, outcome.sentence
         yield from self._before(request, past, at, waived)
         yield self._authors(results)
 
@@ -339,35 +351,35 @@ class _Judge:
         key = (request.policy_version_id, str(request.stated_baselines))  # type: ignore[attr-defined]  # annotated
         if key not in self._gates_then:
             then = evaluated_policy(request)
-            self._gates_then[key] = {each.name: each for each in then.gates} if then else {}
+            self._gates_then[key] = {gate.name: gate for gate in then.gates} if then else {}
         if self._gates_then[key].get(gate.name) == gate:
-            for each in results:
-                if each.name == gate.name and each.item_id == item.pk:
-                    return GateVerdict(each.outcome), each.detail
-        return None, f"Nobody can tell afterwards what {gate.title or gate.name} would have said."
+            for result in results:
+                if result.name == gate.name and result.item_id == item.pk:
+                    return GateVerdict(result.outcome), result.detail
+        return None, f"The result of {gate.title or gate.name} cannot be determined after the fact."
 
     def _before(
         self, request: ChangeRequest, past: _Past, at: datetime, waived: AbstractSet[str]
     ) -> Iterator[tuple[GateVerdict, str]]:
         for requires in self.policy.promotion_requirements:
-            wanted = timedelta(hours=requires.soak_hours or 0)
+            soak = timedelta(hours=requires.soak_hours or 0)
             for name in requires.verified_in:
                 since = past.verified.get((request.release.content_digest, name))
-                is_early = since is None or since + wanted > at
+                is_early = since is None or since + soak > at
                 if is_early and requires.gate_name(name) not in waived:
-                    long = " for long enough" if since is not None and since <= at else ""
-                    yield GateVerdict.INCONCLUSIVE, f"It had not run in {name}{long}."
+                    suffix = " for long enough" if since is not None and since <= at else ""
+                    yield GateVerdict.INCONCLUSIVE, f"The release had not run in {name}{suffix}."
 
     def _authors(self, results: Sequence[GateResult]) -> tuple[GateVerdict, str]:
-        said = next((each for each in results if each.name == KNOWN_AUTHORS), None)
-        if said is None or said.outcome == GateVerdict.PASS:
+        stored = next((result for result in results if result.name == KNOWN_AUTHORS), None)
+        if stored is None or stored.outcome == GateVerdict.PASS:
             return GateVerdict.PASS, ""
         allowed = self.policy.unknown_authors is UnknownAuthors.ALLOW
         return GateVerdict.WARN if allowed else GateVerdict.FAIL, "An author is unknown."
 
 
 def _present(recorded: Mapping[str, Any], to: ArtifactVersion) -> Present:
-    """Return what ran there then. Which one was registered later, only the label tells."""
+    """Rebuild a deployed version from its record. The registration order is inferred from the labels."""
     version = ArtifactVersion(
         pk=to.pk + 1 if recorded["is_newer"] else 0,
         artifact=to.artifact,
@@ -385,8 +397,8 @@ def _present(recorded: Mapping[str, Any], to: ArtifactVersion) -> Present:
 
 
 def _held_then(results: Sequence[GateResult]) -> str:
-    blocking = [each.detail for each in results if not GateVerdict(each.outcome).lets_through]
-    return f"Then: {' '.join(blocking)}"
+    blocking = [result.detail for result in results if not GateVerdict(result.outcome).lets_through]
+    return f"Originally blocked by: {' '.join(blocking)}"
 
 
 def _needs_the_past(gate: Gate) -> bool:
@@ -409,5 +421,5 @@ def _counted(past: _Past, gate: Gate, item: ReleaseItem, at: datetime) -> list[E
 
 
 def _case(request: ChangeRequest, why: str) -> Case:
-    who = request.requested_by.display_name
-    return Case(request.number, request.release.version, who, why)
+    requester = request.requested_by.display_name
+    return Case(request.number, request.release.version, requester, why)

@@ -1,6 +1,6 @@
-"""Names of reports, and those that say which part of a check a report is: `unit 2/4`.
+"""Report names that identify a shard of a check, such as `unit 2/4`.
 
-GitLab names the jobs of a parallel run so, and Jest, Playwright and Vitest take their shards in this form.
+GitLab names parallel jobs this way, and Jest, Playwright and Vitest use the same form for shards.
 """
 
 import re
@@ -22,34 +22,35 @@ class Part:
 
 
 def part_named(name: str) -> Part | None:
-    """Return which part a name means; None for the name of a whole."""
-    found = _PART.fullmatch(name.strip())
-    if found is None:
+    """Parse a shard name; return None for the name of a complete report."""
+    match = _PART.fullmatch(name.strip())
+    if match is None:
         return None
-    part = Part(found["check"], int(found["number"]), int(found["of"]))
+    part = Part(match["check"], int(match["number"]), int(match["of"]))
     return part if 1 <= part.number <= part.of else None
 
 
 def is_run_again(earlier: str, later: str) -> bool:
-    """Return whether a report of the later name takes the place of one of the earlier.
+    """Return whether a report with the later name replaces one with the earlier name.
 
-    So does the whole for its parts, and a part for those of a run that was split otherwise.
+    A complete report replaces its shards, and a shard replaces those of a run that was split
+    differently.
     """
     if earlier == later:
         return True
-    before, now = part_named(earlier), part_named(later)
-    if (before.check if before else earlier) != (now.check if now else later):
+    before, after = part_named(earlier), part_named(later)
+    if (before.check if before else earlier) != (after.check if after else later):
         return False
-    return before is None or now is None or before.of != now.of
+    return before is None or after is None or before.of != after.of
 
 
 def missing_parts(names: Iterable[str]) -> dict[str, list[int]]:
-    """Return the checks of which parts have not come yet, with the numbers of these."""
+    """Return check name → the numbers of its missing shards, for incomplete checks."""
     parts: dict[tuple[str, int], set[int]] = defaultdict(set)
     for part in filter(None, map(part_named, names)):
         parts[part.check, part.of].add(part.number)
     return {
-        check: sorted(set(range(1, of + 1)) - come)
-        for (check, of), come in parts.items()
-        if len(come) < of
+        check: sorted(set(range(1, of + 1)) - received)
+        for (check, of), received in parts.items()
+        if len(received) < of
     }

@@ -1,4 +1,4 @@
-"""Evidence as people read it: its facts by name, and what went wrong in it."""
+"""Prepare evidence for display: its facts by name, and its failures."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -24,13 +24,13 @@ MOST_REPLACED: Final = 20
 
 @dataclass(frozen=True)
 class Report:
-    """What ``components/evidence.html`` draws, and the failures below it.
+    """The context for ``components/evidence.html`` and the list of failures below it.
 
     Attributes:
-        job: what tells it from others of its kind: the name of a job, a suite, a tool or a file.
-        is_rest: whether a part of it ran again later, so that only the rest counts and is shown.
-        replaced_at: since when a later report counts instead; None while it counts.
-        files: names of the files it was sent as, if they were several.
+        job: the job, suite, tool or file name that distinguishes it from other reports of its kind.
+        is_rest: whether part of it was rerun later, so that only the rest counts and is shown.
+        replaced_at: when a later report replaced it; None while it is current.
+        files: the file names of a multi-file report.
     """
 
     id: int
@@ -58,18 +58,18 @@ class Report:
 
 
 def report_of(evidence: Evidence) -> Report:
-    """Return the report; ``added_by`` and ``replaced_by`` must be selected along."""
+    """Build the display form; ``added_by`` and ``replaced_by`` must be loaded."""
     kind = kind_named(evidence.kind)
-    said = said_by(evidence)
-    unclear = said.outcome in {EvidenceOutcome.INCONCLUSIVE, EvidenceOutcome.ERROR}
-    facts = [(name, value_in_words(value)) for name, value in kind.shown(said.facts)]
+    parsed = said_by(evidence)
+    is_unusable = parsed.outcome in {EvidenceOutcome.INCONCLUSIVE, EvidenceOutcome.ERROR}
+    facts = [(name, value_in_words(value)) for name, value in kind.shown(parsed.facts)]
     return Report(
         id=evidence.pk,
         kind=evidence.kind,
         name=kind.title,
         job=evidence.name or evidence.file_name,
-        outcome=said.outcome,
-        summary=said.summary,
+        outcome=parsed.outcome,
+        summary=parsed.summary,
         sha256=f"sha256:{evidence.sha256}",
         received_at=evidence.added_at,
         received_from=evidence.added_by.display_name,
@@ -78,41 +78,43 @@ def report_of(evidence: Evidence) -> Report:
         valid_until=evidence.valid_until,
         is_expired=evidence.valid_until is not None and evidence.valid_until <= timezone.now(),
         replaced_at=evidence.replaced_by.added_at if evidence.replaced_by else None,
-        problem=said.summary if unclear else "",
+        problem=parsed.summary if is_unusable else "",
         is_rest=evidence.remainder is not None,
         facts=facts[:MOST_FACTS],
-        failures=kind.rows(said.facts),
+        failures=kind.rows(parsed.facts),
         columns=kind.columns,
-        files=[each["name"] for each in evidence.files],
+        files=[file["name"] for file in evidence.files],
         download_url=reverse("releases:evidence-raw", args=[evidence.pk])
         if evidence.is_kept
         else "",
         signatures=[
-            {**each, "at": parse_datetime(each["at"]) if each["at"] else None}
-            for each in evidence.signatures
+            {**signature, "at": parse_datetime(signature["at"]) if signature["at"] else None}
+            for signature in evidence.signatures
         ],
     )
 
 
 def reports_about(rows: QuerySet[Evidence]) -> dict[str, Any]:
-    """Return what a page shows of the evidence about one thing; one query.
+    """Return the template context for the evidence of one version or release; one query.
 
-    `reports` are those that count, with what did not pass on top; `replaced` those that counted before.
+    `reports` are the current ones, failures first; `replaced` are the earlier ones.
     """
     passed = Case(When(outcome=EvidenceOutcome.PASS, then=1), default=0)
-    first = rows.filter(replaced_by=None).order_by(passed, "-id")[: MOST_REPORTS + 1]
-    before = rows.exclude(replaced_by=None).order_by("-id")[:MOST_REPLACED]
-    shown = Evidence.objects.filter(pk__in=first.values("pk").union(before.values("pk")))
-    found = list(shown.select_related("added_by", "replaced_by").order_by(passed, "-id"))
-    counting = [each for each in found if each.replaced_by is None]
-    replaced = sorted(set(found) - set(counting), key=attrgetter("pk"), reverse=True)
+    current_rows = rows.filter(replaced_by=None).order_by(passed, "-id")[: MOST_REPORTS + 1]
+    replaced_rows = rows.exclude(replaced_by=None).order_by("-id")[:MOST_REPLACED]
+    queryset = Evidence.objects.filter(
+        pk__in=current_rows.values("pk").union(replaced_rows.values("pk"))
+    )
+    evidence_rows = list(queryset.select_related("added_by", "replaced_by").order_by(passed, "-id"))
+    current = [report for report in evidence_rows if report.replaced_by is None]
+    replaced = sorted(set(evidence_rows) - set(current), key=attrgetter("pk"), reverse=True)
     return {
         "reports": sorted(
-            (report_of(each) for each in counting[:MOST_REPORTS]),
-            key=lambda each: each.outcome == EvidenceOutcome.PASS,
+            (report_of(report) for report in current[:MOST_REPORTS]),
+            key=lambda report: report.outcome == EvidenceOutcome.PASS,
         ),
-        "has_more_reports": len(counting) > MOST_REPORTS,
-        "replaced": [report_of(each) for each in replaced],
+        "has_more_reports": len(current) > MOST_REPORTS,
+        "replaced": [report_of(report) for report in replaced],
     }
 
 
@@ -124,7 +126,7 @@ def describe_replaced(evidence: Evidence) -> str:
 
 
 def name_of(kind: str) -> str:
-    """Return what people call a kind of evidence."""
+    """Return the display name of an evidence kind."""
     return kind_named(kind).title
 
 
@@ -138,7 +140,7 @@ def facts_in_words(facts: Mapping[str, Any], prefix: str = "") -> Iterator[tuple
 
 
 def value_in_words(value: object) -> str:
-    """Return one value: numbers with at most four places, truth as yes and no."""
+    """Format numbers with at most four decimal places, and booleans as yes or no."""
     if isinstance(value, bool):
         return "yes" if value else "no"
     if isinstance(value, float):

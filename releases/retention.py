@@ -1,4 +1,4 @@
-"""The bytes of evidence go when their time is over; hash, outcome and facts stay on record."""
+"""Delete evidence files at the end of their retention period. Hash, outcome and facts stay on record."""
 
 from datetime import datetime
 from typing import Any, Final
@@ -16,7 +16,7 @@ from releases.states import FINAL, ChangeRequestState
 from releases.storage import name_of
 
 _MOST_IN_AN_EVENT: Final = 500
-"""Hashes that fit into one entry."""
+"""The number of hashes that fit in one audit event."""
 
 _OLD: Final = """
 SELECT v.id, v.sha256 FROM releases_evidence v JOIN catalog_user u ON u.id = v.added_by_id
@@ -37,20 +37,20 @@ ORDER BY v.id LIMIT %(most)s
 """
 
 
-def prune_evidence(_kept: RetentionClass, before: datetime, most: int) -> Pruned:
-    """Mark reports as pruned; their files go after the commit, and those of a run that died with them.
+def prune_evidence(_retention_class: RetentionClass, before: datetime, limit: int) -> Pruned:
+    """Mark reports as pruned. After the commit, delete their files and any left by an interrupted run.
 
-    What an open change request stands on stays, and so does what a hold is on.
+    Reports used by an open change request or under a legal hold are kept.
     """
     with connection.cursor() as cursor:
-        cursor.execute(_OLD, _parameters(before, min(most, _MOST_IN_AN_EVENT)))
-        chosen = cursor.fetchall()
-    Evidence.objects.filter(pk__in=[pk for pk, _ in chosen]).update(pruned_at=timezone.now())
+        cursor.execute(_OLD, _parameters(before, min(limit, _MOST_IN_AN_EVENT)))
+        expired = cursor.fetchall()
+    Evidence.objects.filter(pk__in=[pk for pk, _ in expired]).update(pruned_at=timezone.now())
     transaction.on_commit(remove_pruned_files, robust=True)
-    return Pruned(len(chosen), {"sha256": [digest for _, digest in chosen]} if chosen else {})
+    return Pruned(len(expired), {"sha256": [digest for _, digest in expired]} if expired else {})
 
 
-def _parameters(before: datetime, most: int) -> dict[str, Any]:
+def _parameters(before: datetime, limit: int) -> dict[str, Any]:
     numbers = [int(number) for number in under_hold(HoldKind.CHANGE_REQUEST)]
     releases = ChangeRequest.objects.filter(number__in=numbers).values_list("release_id", flat=True)
     return {
@@ -59,14 +59,14 @@ def _parameters(before: datetime, most: int) -> dict[str, Any]:
         "subjects": under_hold(HoldKind.SUBJECT),
         "releases": list(releases),
         "open": [str(state) for state in ChangeRequestState if state not in FINAL],
-        "most": most,
+        "most": limit,
     }
 
 
 def remove_pruned_files() -> None:
-    """Remove the files that no report needs any more. Twice is no harm."""
+    """Delete the files that no report needs any more. Idempotent."""
     pruned = Evidence.objects.filter(pruned_at__isnull=False).values_list("sha256", flat=True)
     needed = Evidence.objects.filter(pruned_at=None, sha256__in=pruned)
-    still = set(needed.values_list("sha256", flat=True))
-    for digest in sorted(set(pruned) - still):
+    in_use = set(needed.values_list("sha256", flat=True))
+    for digest in sorted(set(pruned) - in_use):
         storages["evidence"].delete(name_of(digest))

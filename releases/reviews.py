@@ -1,4 +1,4 @@
-"""What an emergency change owes afterwards: a review by somebody who neither asked for it nor made it."""
+"""Open the post-implementation review of an emergency change and assign an uninvolved reviewer."""
 
 from datetime import timedelta
 
@@ -15,11 +15,11 @@ from releases.duties.involvement import Involvement, recorded_involvement
 from releases.models import ChangeKind, ChangeRequest, Review
 
 CARRIED_OUT_BY = "deployments.attested"
-"""The event that names who carried a change out by hand; it is of the app above."""
+"""The event of the deployments app that records who deployed a change manually."""
 
 
 def open_review(change_request: ChangeRequest, *, by: User) -> None:
-    """Open the review of an emergency change that has ended, however it ended; others owe none."""
+    """Open the review when an emergency change ends, whatever its result. Other kinds need none."""
     if change_request.kind != ChangeKind.EMERGENCY:
         return
     if Review.objects.filter(change_request=change_request).exists():
@@ -33,7 +33,7 @@ def open_review(change_request: ChangeRequest, *, by: User) -> None:
         by=by,
         private={"owner": name_of(owner)} if owner else None,
         due=f"{due_at:%Y-%m-%d %H:%M} UTC",
-        **({} if owner else {"owner": "nobody, for nobody could be found"}),
+        **({} if owner else {"owner": "no one (no eligible reviewer was found)"}),
     )
 
 
@@ -42,28 +42,35 @@ def review_involvement(change_request: ChangeRequest) -> Involvement:
     attestations = Event.objects.filter(stream=change_request.audit_stream, type=CARRIED_OUT_BY)
     operators = User.objects.filter(pseudonym__in=attestations.values("actor"))
     return recorded_involvement(change_request).including(
-        operators.values_list("pk", flat=True), "had a part in this change"
+        operators.values_list("pk", flat=True), "were involved in this change"
     )
 
 
 def _owner(change_request: ChangeRequest) -> User | None:
-    """Return who may sign there and had no part in it.
+    """Choose an uninvolved approver of the environment.
 
-    Rather one who is there, then one who did not sign, then one with the least to do.
+    Prefer users who are not absent, then those who did not approve the change, then those with the
+    fewest open reviews.
     """
-    may_sign = EnvironmentUserObjectPermission.objects.filter(
+    grants = EnvironmentUserObjectPermission.objects.filter(
         content_object_id=change_request.environment_id, user__kind=UserKind.PERSON
     ).with_permission("approve_change")
-    signed = set(change_request.approvals.filter(voided_at=None).values_list("person", flat=True))
-    people = User.objects.filter(pk__in=may_sign.values("user"))
+    approver_ids = set(
+        change_request.approvals.filter(voided_at=None).values_list("person", flat=True)
+    )
+    approvers = User.objects.filter(pk__in=grants.values("user"))
     involvement, now = review_involvement(change_request), timezone.now()
     owed = Count("reviews_owed", filter=Q(reviews_owed__reviewed_at=None))
     away = Exists(
         Absence.objects.ahead().filter(person=OuterRef("pk"), starts_at__lte=timezone.now())
     )
-    found = people.annotate(owed=owed, away=away).order_by("away", "owed", "pk")
-    uninvolved = [person for person in found if not involvement.reason(person.pk, now)]
-    return min(uninvolved, key=lambda each: (each.away, each.pk in signed), default=None)
+    candidates = approvers.annotate(owed=owed, away=away).order_by("away", "owed", "pk")
+    uninvolved = [person for person in candidates if not involvement.reason(person.pk, now)]
+    return min(
+        uninvolved,
+        key=lambda candidate: (candidate.away, candidate.pk in approver_ids),
+        default=None,
+    )
 
 
 def _hours(change_request: ChangeRequest) -> int:

@@ -1,4 +1,4 @@
-"""A change request as one row of a list, the same in the inbox, on a project's page and in lists."""
+"""A change request as a list row, shared by the inbox, project pages and other lists."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -19,10 +19,10 @@ from releases.models import ChangeRequest
 from releases.states import ChangeRequestState
 
 SHOWN_WITH: Final = ("project", "environment", "release", "requested_by")
-"""What a queryset of change requests must select along, so that a list costs one query."""
+"""The ``select_related`` fields that keep a list of change requests at one query."""
 
-# Which ones and in which order is the ORM's; to make objects of five tables out of each row took longer than
-# all the rest of a list.
+# The ORM selects and orders the rows. Building model instances for five tables was slower than the
+# rest of the page, so the columns are read with SQL.
 _LISTED: Final = """
 SELECT cr.number, cr.state, cr.kind, cr.requested_at, cr.blocking, cr.rules,
     r.version, p.name, p.risk_tier, e.name,
@@ -39,7 +39,7 @@ ORDER BY chosen.place
 
 
 class Listed(NamedTuple):
-    """What a list shows of a change request."""
+    """The fields of a change request that lists show."""
 
     number: int
     state: str
@@ -57,7 +57,7 @@ class Listed(NamedTuple):
 
     @classmethod
     def of(cls, request: ChangeRequest) -> Self:
-        """Return the same of one that was read with ``SHOWN_WITH``."""
+        """Build it from an instance loaded with ``LIST_RELATED_FIELDS``."""
         return cls(
             number=request.number,
             state=request.state,
@@ -76,7 +76,7 @@ class Listed(NamedTuple):
 
 
 def listed(requests: "QuerySet[ChangeRequest]") -> list[Listed]:
-    """Read change requests for a list, in the queryset's order; one query."""
+    """Load change requests for a list, in the queryset's order; one query."""
     try:
         chosen, parameters = requests.values_list("number").query.sql_with_params()
     except EmptyResultSet:
@@ -87,7 +87,7 @@ def listed(requests: "QuerySet[ChangeRequest]") -> list[Listed]:
 
 
 def listed_by_number(numbers: Iterable[int]) -> list[Listed]:
-    """Read the same of these, in their order; one query."""
+    """Load the change requests with these numbers, in the given order; one query."""
     return _as_listed(rows_of(_LISTED.format(chosen="%s::bigint[]"), [list(numbers)]))
 
 
@@ -100,7 +100,7 @@ def _as_listed(rows: Iterable[tuple[Any, ...]]) -> list[Listed]:
 
 @dataclass(frozen=True)
 class RequestRow:
-    """What ``components/request_row.html`` draws."""
+    """The context for ``components/request_row.html``."""
 
     label: str
     url: str
@@ -121,25 +121,25 @@ def row_of(
     change_request: ChangeRequest | Listed, *, ask: str = "", action_label: str = "",
     with_risk: bool = True,
 ) -> RequestRow:  # fmt: skip
-    """Return the row.
+    """Build the row.
 
     Args:
-        ask: the sentence that says what is wanted from the reader.
-        with_risk: off where all rows are of one project, whose page says its risk.
+        ask: a message that tells the reader what to do.
+        with_risk: off on a project's page, which already shows the risk tier.
     """
-    shown = change_request if isinstance(change_request, Listed) else Listed.of(change_request)
+    summary = change_request if isinstance(change_request, Listed) else Listed.of(change_request)
     return RequestRow(
-        label=f"CR-{shown.number}",
-        url=address_of(shown.number),
-        state=shown.state,
-        release=shown.release,
-        project=shown.project,
-        environment=shown.environment,
-        requested_by=shown.requested_by,
-        requested_by_kind=_drawn_as(shown.account_kind),
-        when=shown.requested_at,
-        kind=shown.kind,
-        risk=shown.risk if with_risk else "",
+        label=f"CR-{summary.number}",
+        url=address_of(summary.number),
+        state=summary.state,
+        release=summary.release,
+        project=summary.project,
+        environment=summary.environment,
+        requested_by=summary.requested_by,
+        requested_by_kind=_drawn_as(summary.account_kind),
+        when=summary.requested_at,
+        kind=summary.kind,
+        risk=summary.risk if with_risk else "",
         ask=ask,
         action_label=action_label,
     )
@@ -147,12 +147,12 @@ def row_of(
 
 @lru_cache(maxsize=4096)
 def address_of(number: int) -> str:
-    """Return the page of a change request."""
+    """Return the URL of a change request's page."""
     return reverse("portal:change-request", args=[number])
 
 
 def kind_of(user: User) -> str:
-    """Return what the avatar shows: a person, or something that acts by itself."""
+    """Return the avatar type: person or service."""
     return _drawn_as(user.kind)
 
 
@@ -161,31 +161,32 @@ def _drawn_as(kind: str) -> str:
 
 
 def waits_for(change_request: ChangeRequest | Listed, user: User) -> str:
-    """Return which rules wait for this person's signature, as a sentence."""
+    """Return a message that names the rules waiting for this user's approval."""
     titles = signs_for(change_request.rules, user)
-    return f"{in_words(titles)} waits for your signature." if titles else "It waits for you."
+    return f"Needs your approval for {in_words(titles)}." if titles else "Needs your approval."
 
 
 def signs_for(rules: list[dict[str, Any]], user: User) -> list[str]:
-    """Return the titles of the rules that miss a signature which this person may give."""
+    """Return the titles of the unmet rules that this user can approve for."""
     return [
         rule["title"]
         for rule in rules
-        if rule["missing"] and user.username in {each["username"] for each in rule["eligible"]}
+        if rule["missing"]
+        and user.username in {approver["username"] for approver in rule["eligible"]}
     ]
 
 
 def held_up_by(change_request: ChangeRequest | Listed) -> str:
-    """Return what stands in the way, in one sentence, for lists."""
+    """Summarize the request's blockers in one message, for lists."""
     if change_request.state == ChangeRequestState.BLOCKED and change_request.blocking:
         first, *others = change_request.blocking
         more = f" And {len(others)} more." if others else ""
         return f"{first}{more}"
     if change_request.state == ChangeRequestState.AWAITING_APPROVAL:
         missing = [rule["title"] for rule in change_request.rules if rule["missing"]]
-        return f"Waits for {in_words(missing)}." if missing else ""
+        return f"Awaiting approval from {in_words(missing)}." if missing else ""
     if change_request.state == ChangeRequestState.SCHEDULED and change_request.held_until:
-        return f"Begins on {change_request.held_until:%Y-%m-%d %H:%M} UTC at the earliest."
+        return f"Starts on {change_request.held_until:%Y-%m-%d %H:%M} UTC at the earliest."
     return ""
 
 

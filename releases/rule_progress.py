@@ -1,4 +1,4 @@
-"""How the approval rules stand, in the form that the API and the pages read."""
+"""The progress of the approval rules, serialized for the API and pages."""
 
 from typing import Any, Final
 
@@ -7,7 +7,7 @@ from releases.evaluation import Evaluation
 from releases.quorum import partners_of, who_could_help
 
 ALREADY_REPRESENTED: Final = (
-    "count once with someone who has already approved, because of a delegation"
+    "share one approval with a user who has already approved, because of a delegation"
 )
 
 
@@ -25,36 +25,36 @@ def already_represented(evaluation: Evaluation) -> set[int]:
 def rules_as_read(evaluation: Evaluation) -> list[dict[str, Any]]:
     """Return ``[{name, title, required, given, missing, eligible, signed_by, excluded}]``.
 
-    ``eligible`` are those who could still sign; ``excluded`` those who hold the role and may not sign this
-    change, with the reason.
+    ``eligible`` are the users who can still approve. ``excluded`` are those who match the rule but
+    may not approve this change, with the reason.
     """
     if evaluation.policy is None or evaluation.approvers is None:
         return []
     titles = {rule.name: rule.title or rule.name for rule in evaluation.policy.approvals}
-    signed = {approval.person_id for approval in evaluation.approvals}
+    approver_ids = {approval.person_id for approval in evaluation.approvals}
     people = evaluation.approvers.people
     excluded = {
         **dict.fromkeys(already_represented(evaluation), ALREADY_REPRESENTED),
         **evaluation.approvers.excluded,
     }
     rules = []
-    for standing in evaluation.quorum.rules:
+    for progress in evaluation.quorum.rules:
         holders = sorted(
-            evaluation.approvers.holders[standing.name], key=lambda pk: people[pk].display_name
+            evaluation.approvers.holders[progress.name], key=lambda pk: people[pk].display_name
         )
         rules.append(
             {
-                "name": standing.name,
-                "title": titles[standing.name],
-                "required": standing.required,
-                "given": standing.given,
-                "missing": standing.missing,
+                "name": progress.name,
+                "title": titles[progress.name],
+                "required": progress.required,
+                "given": progress.given,
+                "missing": progress.missing,
                 "eligible": [
                     {**_person(people[pk]), **_away(evaluation, pk)}
                     for pk in holders
-                    if pk not in excluded and pk not in signed
+                    if pk not in excluded and pk not in approver_ids
                 ],
-                "signed_by": [_person(people[pk]) for pk in standing.signed_by],
+                "signed_by": [_person(people[pk]) for pk in progress.signed_by],
                 "excluded": [
                     {**_person(people[pk]), "why": excluded[pk]} for pk in holders if pk in excluded
                 ],

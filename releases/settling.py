@@ -1,7 +1,7 @@
-"""Draw the consequences of an evaluation: results, statement, voided approvals, state.
+"""Apply an evaluation to its change request: gate results, statement, invalidated approvals and state.
 
-Works on a change request that the caller has locked, inside the caller's transaction. It is quiet when
-nothing changed: evaluating a thousand open requests every few minutes leaves no events behind.
+Runs in the caller's transaction, with the row locked. If nothing changed, no event is recorded, so
+periodic re-evaluation does not fill the audit log.
 """
 
 from collections.abc import Sequence
@@ -30,26 +30,26 @@ _LOOKED_AT = [
     "blocking", "rules", "waiting_for", "running", "notices", "dry_run", "dry_run_due_at",
     "held_by", "held_until", "check_again_at",
 ]  # fmt: skip
-"""What may change while the state, the statement and the policy stay what they were."""
+"""The fields that may change while the state, the statement and the policy stay the same."""
 
 
 def settle(
     change_request: ChangeRequest, *, by: User, why: str, evaluation: Evaluation | None = None
 ) -> Evaluation:
-    """Evaluate the change request and bring everything about it up to date.
+    """Evaluate the change request and store the result.
 
     Args:
-        change_request: locked by the caller; not begun and not ended.
-        by: who caused it; the portal itself in sweeps.
-        why: for people, the occasion, such as "new evidence arrived".
-        evaluation: what was found of it since it was locked, where somebody has looked already.
+        change_request: locked by the caller; neither started nor ended.
+        by: the user who caused the evaluation; the system account in sweeps.
+        why: the cause as a clause, such as "new evidence arrived".
+        evaluation: an evaluation made since the row was locked, to avoid repeating it.
     """
     if evaluation is None:
         evaluation = evaluate(change_request, at=timezone.now())
     changes = _changes(change_request, evaluation)
     _void_approvals(change_request, evaluation, changes, by=by)
-    stays = _stays(change_request, evaluation)
-    if not stays:
+    is_current = _stays(change_request, evaluation)
+    if not is_current:
         move(
             change_request,
             Verb.CHECK,
@@ -58,38 +58,40 @@ def settle(
             why=why,
             statement_digest=evaluation.digest,
         )
-    went_back, waited_for = change_request.goes_back, set(change_request.waiting_for)
+    was_downgrade, previous_approvers = change_request.goes_back, set(change_request.waiting_for)
     _keep(change_request, evaluation)
-    is_awaited = stays and change_request.state == ChangeRequestState.AWAITING_APPROVAL
-    if is_awaited and set(change_request.waiting_for) - waited_for:
+    is_awaited = is_current and change_request.state == ChangeRequestState.AWAITING_APPROVAL
+    if is_awaited and set(change_request.waiting_for) - previous_approvers:
         # Notifies a new delegate or member of a request that was already waiting.
         record(ReleaseEvent.APPROVERS_ADDED, subject=change_request, by=by)
-    if change_request.goes_back and not went_back:
+    if change_request.goes_back and not was_downgrade:
         _say_that_it_goes_back(change_request, evaluation, by=by)
-    if not stays:
+    if not is_current:
         _advance(change_request, evaluation, by=by)
     elif change_request.state == ChangeRequestState.AWAITING_APPROVAL and evaluation.may_go:
         release_for_carry_out(change_request, evaluation, by=by)
     elif not _queue_or_wait(change_request, evaluation.start, by=by):
-        # The columns that ask for an event (state, statement, policy) are as they were; naming
-        # them in an UPDATE would make the database ask all the same.
+        # State, statement and policy are unchanged. Naming them in the UPDATE would fire the
+        # trigger that requires an audit event.
         change_request.save(update_fields=_LOOKED_AT)
     return evaluation
 
 
 def _stays(change_request: ChangeRequest, evaluation: Evaluation) -> bool:
-    """Return whether the present state still says what the evaluation says."""
-    same = bool(change_request.statement and change_request.statement.digest == evaluation.digest)
+    """Return whether the current state still matches the evaluation."""
+    is_same_statement = bool(
+        change_request.statement and change_request.statement.digest == evaluation.digest
+    )
     match change_request.state:
         case ChangeRequestState.CHECKING:
-            return same and not evaluation.blocking and evaluation.waits_for_target
+            return is_same_statement and not evaluation.blocking and evaluation.waits_for_target
         case ChangeRequestState.BLOCKED:
             blocking = bool(evaluation.blocking)
-            return same and blocking and change_request.blocking == evaluation.blocking
+            return is_same_statement and blocking and change_request.blocking == evaluation.blocking
         case ChangeRequestState.AWAITING_APPROVAL:
-            return same and not evaluation.blocking
+            return is_same_statement and not evaluation.blocking
         case state if state in GRANTED:
-            return same and evaluation.may_go
+            return is_same_statement and evaluation.may_go
         case _:
             return False
 
@@ -104,38 +106,38 @@ def _changes(change_request: ChangeRequest, evaluation: Evaluation) -> list[str]
 def _void_approvals(
     change_request: ChangeRequest, evaluation: Evaluation, changes: list[str], *, by: User
 ) -> None:
-    """Void what was signed for something else, or by somebody who may no longer sign."""
-    still = {approval.pk for approval in evaluation.approvals}
-    fallen = [
+    """Invalidate approvals that are outdated, expired, or by users who are no longer eligible."""
+    valid_ids = {approval.pk for approval in evaluation.approvals}
+    invalidated = [
         approval
         for approval in change_request.approvals.filter(
             voided_at=None, decision="approved"
         ).select_related("person")
-        if approval.pk not in still
+        if approval.pk not in valid_ids
     ]
-    if not fallen:
+    if not invalidated:
         return
-    what = ", ".join(changes) or "the standing of those who signed, or its time ran out,"
-    Approval.objects.filter(pk__in=[approval.pk for approval in fallen]).update(
-        voided_at=evaluation.at, void_reason=f"{what} changed"[:500]
+    cause = ", ".join(changes) or "the approver's eligibility or the approval's validity"
+    Approval.objects.filter(pk__in=[approval.pk for approval in invalidated]).update(
+        voided_at=evaluation.at, void_reason=f"{cause} changed"[:500]
     )
     record(
         ReleaseEvent.APPROVALS_VOIDED,
         subject=change_request,
         by=by,
-        private={"people": _names_of(fallen)},
-        approvals=[approval.pk for approval in fallen],
-        what=what,
+        private={"people": _names_of(invalidated)},
+        approvals=[approval.pk for approval in invalidated],
+        what=cause,
     )
 
 
-def _names_of(fallen: Sequence[Approval]) -> Personal:
-    names = ", ".join(approval.person_name for approval in fallen)
-    return Personal(names, *(approval.person.pseudonym for approval in fallen))
+def _names_of(invalidated: Sequence[Approval]) -> Personal:
+    names = ", ".join(approval.person_name for approval in invalidated)
+    return Personal(names, *(approval.person.pseudonym for approval in invalidated))
 
 
 def _keep(change_request: ChangeRequest, evaluation: Evaluation) -> None:
-    """Keep what people and clients read: results, statement, rules, who could help."""
+    """Store the gate results, statement, rule progress and needed approvers for pages and clients."""
     GateResult.objects.filter(change_request=change_request).delete()
     GateResult.objects.bulk_create(results_of(evaluation, change_request))
     keep_contributors(change_request, evaluation)
@@ -160,7 +162,7 @@ def _keep(change_request: ChangeRequest, evaluation: Evaluation) -> None:
 def results_of(
     evaluation: Evaluation, change_request: ChangeRequest | None = None
 ) -> list[GateResult]:
-    """Return what the gates said, unsaved."""
+    """Return unsaved gate results for the evaluation."""
     return [
         GateResult(
             change_request=change_request,
@@ -184,10 +186,10 @@ def _say_that_it_goes_back(
     change_request: ChangeRequest, evaluation: Evaluation, *, by: User
 ) -> None:
     newer = [
-        str(each.version)
+        str(deployed.version)
         for step in evaluation.steps
-        for each in step.present
-        if step.goes_back_from(each)
+        for deployed in step.present
+        if step.goes_back_from(deployed)
     ]
     record(
         ReleaseEvent.FOUND_OLDER,
@@ -200,18 +202,18 @@ def _say_that_it_goes_back(
 
 
 def _keep_dry_run(change_request: ChangeRequest, evaluation: Evaluation) -> None:
-    """Let a worker ask a target that was never asked, or has changed since."""
-    answer = asdict(evaluation.dry_run) if evaluation.dry_run else {}
-    if answer == change_request.dry_run:
+    """Enqueue a dry run if there was none yet, or the target has changed."""
+    dry_run = asdict(evaluation.dry_run) if evaluation.dry_run else {}
+    if dry_run == change_request.dry_run:
         return
-    change_request.dry_run = answer
-    change_request.dry_run_due_at = evaluation.at if answer else None
-    if answer:
+    change_request.dry_run = dry_run
+    change_request.dry_run_due_at = evaluation.at if dry_run else None
+    if dry_run:
         nudge_dry_run(change_request.number)
 
 
 def _advance(change_request: ChangeRequest, evaluation: Evaluation, *, by: User) -> None:
-    """Take the change request from checking as far as it may go now."""
+    """Move the change request from checking to the furthest state it can reach now."""
     digest = evaluation.digest
     if evaluation.blocking:
         move(
@@ -224,7 +226,7 @@ def _advance(change_request: ChangeRequest, evaluation: Evaluation, *, by: User)
         )
         return
     if evaluation.waits_for_target:
-        change_request.save()  # people are asked when it has answered
+        change_request.save()  # approvals are requested once the dry run has finished
         return
     rules = ", ".join(f"{rule.required} of {rule.name}" for rule in evaluation.quorum.rules)
     move(
@@ -232,7 +234,7 @@ def _advance(change_request: ChangeRequest, evaluation: Evaluation, *, by: User)
         Verb.ASK,
         ReleaseEvent.AWAITING_APPROVAL,
         by=by,
-        rules=rules or "nobody (the policy has no approval rules)",
+        rules=rules or "no one (the policy has no approval rules)",
         statement_digest=digest,
     )
     if evaluation.may_go:
@@ -255,9 +257,9 @@ def release_for_carry_out(
 
 
 def _queue_or_wait(change_request: ChangeRequest, start: MayBegin, *, by: User) -> bool:
-    """Take an approved request into the queue as soon as it may begin, and out of it when it may not.
+    """Queue an approved request once it may start, and dequeue it while it may not.
 
-    Returns whether it moved.
+    Returns whether the state changed.
     """
     match ChangeRequestState(change_request.state):
         case ChangeRequestState.APPROVED | ChangeRequestState.SCHEDULED if start.now:
@@ -271,7 +273,7 @@ def _queue_or_wait(change_request: ChangeRequest, start: MayBegin, *, by: User) 
                 ReleaseEvent.SCHEDULED,
                 by=by,
                 until=_until(start),
-                held_by=[hold.name for hold in start.holds],
+                held_by=[blocker.name for blocker in start.holds],
             )
         case _:
             return False
@@ -280,11 +282,11 @@ def _queue_or_wait(change_request: ChangeRequest, start: MayBegin, *, by: User) 
 
 def _until(start: MayBegin) -> str:
     opening = start.next_opening
-    return f"{opening:%Y-%m-%d %H:%M} UTC" if opening else "nothing holds it any more"
+    return f"{opening:%Y-%m-%d %H:%M} UTC" if opening else "its blockers are resolved"
 
 
 def _counted(evaluation: Evaluation) -> list[dict[str, Any]]:
-    """Return which approval counted for which rule; ids and rule names only."""
+    """Return which approval counted for which rule; IDs and rule names only."""
     assignment = evaluation.quorum.assignment
     return [
         {"approval": approval.pk, "rule": assignment[approval.person_id]}

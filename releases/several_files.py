@@ -1,4 +1,4 @@
-"""Several files that are one report: read one by one, kept together as one ZIP."""
+"""Reports that consist of several files: parsed one by one, stored as one ZIP."""
 
 import shutil
 import tempfile
@@ -23,7 +23,7 @@ _IN_MEMORY: Final = 1024 * 1024
 
 @dataclass(frozen=True, slots=True)
 class SentFile:
-    """A file as it came; `stream` is seekable."""
+    """An uploaded file; `stream` is seekable."""
 
     stream: BinaryIO
     name: str = ""
@@ -36,86 +36,86 @@ def read_together(
     limit: int,
     check: Callable[[Sequence[str]], None] = lambda _about: None,
 ) -> Parsed:
-    """Return what the files say as one report.
+    """Parse the files and merge them into one report.
 
     Args:
-        check: refuses what is about other images than it should, by their digests.
+        check: called with the subject digests of each file; raises if they do not match.
 
     Raises:
-        EvidenceRejected: one of them is no report of this kind, or they contradict each other.
+        EvidenceRejected: a file is not a report of this kind, or the files contradict each other.
     """
     if len(files) == 1:
         files[0].stream.seek(0)
         parsed = [kind.parse(files[0].stream, limit=limit)]
     else:
         parsed = [_read(file, kind, limit=limit) for file in files]
-    for each in parsed:
-        check(each.about)
+    for part in parsed:
+        check(part.about)
     if len(parsed) == 1:
         return parsed[0]
-    said, *others = kind.together(parsed)
-    said = replace(
-        said,
-        holds_secrets=any(each.holds_secrets for each in parsed),
+    merged, *others = kind.together(parsed)
+    merged = replace(
+        merged,
+        holds_secrets=any(part.holds_secrets for part in parsed),
         tools={tool for report in parsed for tool in report.tools},
         subjects={subject for report in parsed for subject in report.subjects},
     )
     if others:
         raise EvidenceRejected(
-            "The files say different things of the same. Send them one by one, each with a name of its own."
+            "The files contain conflicting results. Upload them separately, each with its own name."
         )
-    return said
+    return merged
 
 
 def _read(file: SentFile, kind: Kind, *, limit: int) -> Parsed:
     file.stream.seek(0)
     try:
         return kind.parse(file.stream, limit=limit)
-    except EvidenceRejected as refusal:
-        raise EvidenceRejected(f"{file.name or 'One of the files'}: {refusal.sentence}") from None
+    except EvidenceRejected as error:
+        raise EvidenceRejected(f"{file.name or 'One of the files'}: {error.sentence}") from None
 
 
 @contextmanager
 def kept_as_one(files: Sequence[SentFile]) -> Iterator[tuple[BinaryIO, Listed]]:
-    """Give the bytes that are kept of a report: those of its file, or of several a ZIP, and what is in it.
+    """Yield the stream to store (the single file, or a ZIP of several) and the list of files in it.
 
-    The same files in the same order are the same bytes, so that whoever has them can show that they are
-    the ones: nothing is compressed, and nothing says when or where it was made.
+    The ZIP is reproducible: it has no compression, timestamps or host details, so anyone with the
+    files can verify its hash.
     """
     if len(files) == 1:
         yield files[0].stream, []
         return
     with tempfile.SpooledTemporaryFile(max_size=_IN_MEMORY) as packed:
-        listed = _pack(files, cast("BinaryIO", packed))
-        yield cast("BinaryIO", packed), listed
+        manifest = _pack(files, cast("BinaryIO", packed))
+        yield cast("BinaryIO", packed), manifest
 
 
 def _pack(files: Sequence[SentFile], packed: BinaryIO) -> Listed:
-    listed: Listed = []
-    taken: set[str] = set()
+    manifest: Listed = []
+    used_names: set[str] = set()
     with zipfile.ZipFile(packed, "w") as archive:
         for file in files:
-            name = _free_name(file.name, taken)
+            name = _free_name(file.name, used_names)
             sha256, size = hash_of(file.stream)
             if not size:
                 raise EvidenceRefused.of(
-                    "file", f"{name} is empty. An empty report is no evidence."
+                    "file", f"{name} is empty. Check that the job wrote its report."
                 )
-            listed.append({"name": name, "sha256": sha256, "size": size})
+            manifest.append({"name": name, "sha256": sha256, "size": size})
             entry = zipfile.ZipInfo(name, _FIRST_DAY)
             entry.create_system = 3
-            with archive.open(entry, "w") as inside:
-                shutil.copyfileobj(file.stream, inside)
-    return listed
+            with archive.open(entry, "w") as member:
+                shutil.copyfileobj(file.stream, member)
+    return manifest
 
 
-def _free_name(wanted: str, taken: set[str]) -> str:
-    """Return the name, or one like it: every module of a build may have a TEST-Smoke.xml."""
-    path = PurePosixPath(wanted.replace("\\", "/").replace("\0", "")).name or "report"
+def _free_name(file_name: str, used_names: set[str]) -> str:
+    """Return a unique file name. Every module of a build may have its own TEST-Smoke.xml."""
+    path = PurePosixPath(file_name.replace("\\", "/").replace("\0", "")).name or "report"
     stem, suffix = PurePosixPath(path).stem, PurePosixPath(path).suffix
     name, number = path, 1
-    while name in taken:
+    while name in used_names:
         number += 1
         name = f"{stem}-{number}{suffix}"
-    taken.add(name)
+    used_names.add(name)
     return name

@@ -1,4 +1,4 @@
-"""What signing yes and signing no have in common."""
+"""Checks shared by approving and rejecting."""
 
 from django.db import transaction
 
@@ -17,39 +17,44 @@ MAX_COMMENT = 4000
 
 
 def clean_comment(comment: str) -> str:
-    """Return the comment without surrounding space.
+    """Return the comment without surrounding whitespace.
 
     Raises:
-        InvalidInput: it is too long, or no text.
+        InvalidInput: the comment is too long or not valid text.
     """
     return check_text("comment", comment, longest=MAX_COMMENT).strip()
 
 
-def refuse_stale(change_request: ChangeRequest, signed: str, evaluation: Evaluation) -> None:
-    """Refuse a signature under anything but what stands there now.
+def refuse_stale(
+    change_request: ChangeRequest, reviewed_digest: str, evaluation: Evaluation
+) -> None:
+    """Reject a decision on any statement but the current one.
 
     Raises:
-        StaleStatement: says what changed between what the person saw and now.
+        StaleStatement: lists what changed since the user's review.
     """
-    if signed == evaluation.digest:
+    if reviewed_digest == evaluation.digest:
         return
     nudge_reevaluation(change_request.number)
-    seen = Statement.objects.filter(change_request=change_request, digest=signed).first()
-    if seen is None:
+    reviewed = Statement.objects.filter(
+        change_request=change_request, digest=reviewed_digest
+    ).first()
+    if reviewed is None:
         raise StaleStatement(
-            f"This is not a statement of {change_request.label}. Read it again and sign what it says now.",
+            f"The statement digest does not belong to {change_request.label}. Reload the request "
+            "and review it again.",
             extra={"statement_digest": evaluation.digest, "changed": []},
         )
-    changed = what_changed(seen.document, evaluation.document)
+    changed = what_changed(reviewed.document, evaluation.document)
     raise StaleStatement(
-        f"Since you looked, {', '.join(changed)} changed. Look again and sign what stands there now.",
+        f"Since your review, {', '.join(changed)} changed. Reload the request and review it again.",
         extra={"statement_digest": evaluation.digest, "changed": changed},
     )
 
 
-def record_refusal(number: int, refusal: DomainError, *, by: User) -> None:
-    """Record that somebody tried to sign what they may not; other refusals are no attempt to note."""
-    if not isinstance(refusal, SelfApproval | NotAnApprover):
+def record_refusal(number: int, error: DomainError, *, by: User) -> None:
+    """Record a denied attempt to approve or reject. Other errors are not recorded."""
+    if not isinstance(error, SelfApproval | NotAnApprover):
         return
     with transaction.atomic(durable=True):
         change_request = ChangeRequest.objects.select_related("project").get(pk=number)
@@ -58,6 +63,6 @@ def record_refusal(number: int, refusal: DomainError, *, by: User) -> None:
             subject=change_request,
             by=by,
             outcome="denied",
-            code=refusal.code,
-            why=refusal.sentence,
+            code=error.code,
+            why=error.sentence,
         )

@@ -1,7 +1,8 @@
-"""Standard changes: what a policy lets go without asking anybody, and by which inputs that was decided.
+"""Classify standard changes, which a policy allows without approval.
 
-A change is standard only if everything holds: what the policy names, and what always has to. The inputs and
-the result stand in the statement, so that they are kept, and that another answer asks people again.
+A change is standard only if it meets the policy's conditions and the built-in ones. The inputs and
+the result are part of the approval statement, so they are on record and a different result requires
+new approvals.
 """
 
 from collections.abc import Iterator, Sequence
@@ -22,19 +23,19 @@ _JUMPS: Final = (Jump.MAJOR, Jump.MINOR, Jump.PATCH)
 
 @dataclass(frozen=True)
 class StandardResult:
-    """Whether nobody has to sign, by which inputs, and why not."""
+    """The inputs of the classification, and the reasons why the change is not standard."""
 
     inputs: dict[str, Any]
     against: tuple[str, ...]
 
     @property
     def is_standard(self) -> bool:
-        """Whether nothing speaks against it."""
+        """Whether the change meets every condition."""
         return not self.against
 
     @property
     def stated(self) -> dict[str, Any]:
-        """As it stands in the statement."""
+        """The result as recorded in the approval statement."""
         return {"result": self.is_standard, "inputs": self.inputs, "against": list(self.against)}
 
 
@@ -45,10 +46,11 @@ def judge_standard(
     gates: Sequence[GateFinding],
     history: Outcomes | None = None,
 ) -> StandardResult:
-    """Return whether the change may approve itself.
+    """Check whether the change is a standard change.
 
     Args:
-        history: covers the release's versions; pass it to share its queries between change requests.
+        history: covers the release's versions; pass it to share its queries between change
+            requests.
     """
     history = history or Outcomes(change_request.environment_id, [step.to for step in steps])
     changed = [step for step in steps if _changes_content(step)]
@@ -59,7 +61,7 @@ def judge_standard(
         "gates": {
             str(verdict): count
             for verdict in GateVerdict
-            if (count := sum(each.outcome.outcome == verdict for each in gates))
+            if (count := sum(gate.outcome.outcome == verdict for gate in gates))
         },
     }
     against = [*_against(standard, change_request, changed, gates)]
@@ -80,7 +82,7 @@ def _change(step: Step) -> dict[str, Any]:
     return {
         "artifact": step.to.artifact.name,
         "kind": step.to.artifact.kind,
-        "from": sorted(each.version.version for each in step.replaced),
+        "from": sorted(deployed.version.version for deployed in step.replaced),
         "to": step.to.version,
         "jump": str(jump_of(step) or "unknown"),
     }
@@ -93,15 +95,18 @@ def _against(
     gates: Sequence[GateFinding],
 ) -> Iterator[str]:
     if change_request.kind != ChangeKind.PROMOTION:
-        yield f"It is no promotion, but {change_request.get_kind_display().lower()}."
+        yield (
+            "Only promotions can be standard changes, and this is of kind "
+            f"{change_request.get_kind_display().lower()}."
+        )
     tier = change_request.project.risk_tier
     if standard.risk_tiers and tier not in standard.risk_tiers:
-        yield f"The project's risk is {tier}."
+        yield f"The project's risk tier is {tier}."
     if standard.max_artifacts is not None and len(changed) > standard.max_artifacts:
-        yield f"It changes {len(changed)} artifacts, more than {standard.max_artifacts}."
-    unclean = [each.gate for each in gates if each.outcome.outcome != GateVerdict.PASS]
+        yield f"It changes {len(changed)} artifacts; the limit is {standard.max_artifacts}."
+    unclean = [gate.gate for gate in gates if gate.outcome.outcome != GateVerdict.PASS]
     if unclean:
-        yield f"Not every gate passed without a remark: {', '.join(dict.fromkeys(unclean))}."
+        yield f"These gates did not pass cleanly: {', '.join(dict.fromkeys(unclean))}."
     for step in changed:
         yield from _against_step(standard, step)
 
@@ -109,11 +114,11 @@ def _against(
 def _against_step(standard: Standard, step: Step) -> Iterator[str]:
     name, artifact = str(step.to), step.to.artifact
     if not standard.touches.covers(artifact.name, artifact.kind):
-        yield f"It touches {artifact.name}."
+        yield f"It changes {artifact.name}, which standard changes do not cover."
     if not step.present:
-        yield f"{artifact.name} does not run there yet."
-    elif step.undone or not all(each.is_certain for each in step.present):
-        yield f"{name} would go back to what is older, or nobody is certain what runs there."
+        yield f"{artifact.name} is not deployed in this environment yet."
+    elif step.undone or not all(deployed.is_certain for deployed in step.present):
+        yield f"{name} is a downgrade, or the deployed version is unknown."
     elif _exceeds(jump_of(step), standard.largest_jump):
         yield f"{name} is more than a {standard.largest_jump} step."
 

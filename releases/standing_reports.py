@@ -1,4 +1,4 @@
-"""The reports that count: of each name the newest, and all names of a kind together."""
+"""The current reports of an item: the newest of each name, and all reports of a kind merged."""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -28,22 +28,22 @@ _WORST_FIRST: Final = (
 
 
 def said_by(evidence: Evidence) -> Parsed:
-    """Return what a report says as far as it counts: without what ran again later."""
-    said = evidence.remainder or {
+    """Return a report's results, without the parts that were rerun later."""
+    results = evidence.remainder or {
         "outcome": evidence.outcome,
         "facts": evidence.facts,
         "summary": evidence.summary,
     }
-    outcome = EvidenceOutcome(said["outcome"])
-    return Parsed(outcome, said["facts"], said["summary"], evidence.name)
+    outcome = EvidenceOutcome(results["outcome"])
+    return Parsed(outcome, results["facts"], results["summary"], evidence.name)
 
 
 @dataclass(frozen=True)
 class Reports:
-    """What counts of one kind for one item, the oldest first.
+    """The current reports of one kind for one item, oldest first.
 
     Attributes:
-        ran: by id what each ran, for kinds that need it.
+        ran: evidence ID → the cases that it ran, for kinds that need them.
     """
 
     rows: Sequence[Evidence] = ()
@@ -51,22 +51,22 @@ class Reports:
 
     @cached_property
     def newest(self) -> Evidence | None:
-        """The last that came."""
+        """The most recently added report."""
         return self.rows[-1] if self.rows else None
 
     @property
     def digests(self) -> list[str]:
-        """Digests of the bytes, for what people sign."""
+        """The digests of the files, for the approval statement."""
         return [f"sha256:{row.sha256}" for row in self.rows]
 
     @cached_property
     def missing(self) -> Mapping[str, Sequence[int]]:
-        """The checks of which parts have not come."""
+        """Check name → the numbers of its missing shards."""
         return missing_parts(row.name for row in self.rows if row.named_by == NamedBy.SENDER)
 
     @cached_property
     def seen(self) -> Sequence[EvidenceSeen]:
-        """The reports as every gate of their kind reads them."""
+        """The reports as gate inputs."""
         is_only = len(self.rows) == 1 and not self.missing
         return [
             _seen(row, "" if is_only else label_of(row), self.ran.get(row.pk, b""))
@@ -74,7 +74,7 @@ class Reports:
         ]
 
     def run_out_at(self, gate: Gate) -> datetime | None:
-        """Return when the first of them runs out, or gets too old for the gate."""
+        """Return when the first report expires or becomes too old for the gate."""
         ends = [row.valid_until for row in self.rows if row.valid_until]
         if gate.max_age_hours is not None:
             age = timedelta(hours=gate.max_age_hours)
@@ -82,11 +82,11 @@ class Reports:
         return min(ends) if ends else None
 
     def listed(self) -> list[dict[str, Any]]:
-        """Return what people see of each beside the gate, the worst first; nothing for a single one."""
+        """Return a summary of each report for the gate result, worst first; empty for a single report."""
         if len(self.rows) < 2:  # noqa: PLR2004 -- the gate's own evidence says it
             return []
-        said = [(row, said_by(row)) for row in self.rows]
-        said.sort(key=lambda each: _WORST_FIRST.index(each[1].outcome))
+        results = [(row, said_by(row)) for row in self.rows]
+        results.sort(key=lambda pair: _WORST_FIRST.index(pair[1].outcome))
         return [
             {
                 "id": row.pk,
@@ -95,11 +95,11 @@ class Reports:
                 "outcome": str(report.outcome),
                 "summary": report.summary,
             }
-            for row, report in said[:MOST_SHOWN]
+            for row, report in results[:MOST_SHOWN]
         ]
 
     def named(self) -> list[dict[str, Any]]:
-        """Return the same of excuses, beside the gate that heeded them. Their own words may name people."""
+        """Summarize VEX reports without their names and summaries, which may be personal data."""
         return [
             {
                 "id": row.pk,
@@ -116,7 +116,7 @@ NO_REPORTS: Final = Reports()
 
 
 def label_of(evidence: Evidence) -> str:
-    """Return what tells the report from others of its kind."""
+    """Return the label that distinguishes the report from others of its kind."""
     return evidence.name or evidence.file_name or f"no. {evidence.pk}"
 
 
@@ -144,66 +144,66 @@ def _counting(kinds: Collection[str]) -> EvidenceQuerySet:
 def reports_on(
     change_request: ChangeRequest, items: Sequence[ReleaseItem], kinds: Collection[str]
 ) -> Mapping[tuple[int, str], Reports]:
-    """Return (artifact version, kind) → the reports about it and about the whole release; one query."""
+    """Return (artifact version, kind) → the reports about the version and the whole release; one query."""
     if not kinds:
         return {}
     versions = [item.artifact_version_id for item in items]
-    about = Q(is_about_content(versions)) | Q(release=change_request.release_id)
-    found = group_by_version(_counting(kinds).filter(about))
-    ran = _runs_of(row for rows in found.values() for row in rows)
+    condition = Q(is_about_content(versions)) | Q(release=change_request.release_id)
+    groups = group_by_version(_counting(kinds).filter(condition))
+    ran = _runs_of(row for rows in groups.values() for row in rows)
     return {
-        (version, kind): Reports([*found[None, kind], *found[version, kind]], ran)
+        (version, kind): Reports([*groups[None, kind], *groups[version, kind]], ran)
         for version in versions
         for kind in kinds
     }
 
 
 def _runs_of(rows: Iterable[Evidence]) -> Mapping[int, bytes]:
-    """Return what the reports ran whose kind reads several only with that; one query if there are any."""
+    """Return the cases that each report ran, for kinds that need them for merging; at most one query."""
     ids = {row.pk for row in rows if kind_named(row.kind).reads_runs}
     runs = ReportRun.objects.filter(evidence__in=ids) if len(ids) > 1 else ()
-    return {each.evidence_id: bytes(each.ran) for each in runs}
+    return {run.evidence_id: bytes(run.ran) for run in runs}
 
 
 def together(rows: Sequence[Evidence]) -> Sequence[Parsed]:
-    """Return what reports of one kind say together."""
+    """Merge reports of one kind."""
     ran = _runs_of(rows)
-    said = [replace(said_by(row), ran=ran.get(row.pk, b"")) for row in rows]
-    return kind_named(rows[0].kind).together(said) if len(said) > 1 else said
+    results = [replace(said_by(row), ran=ran.get(row.pk, b"")) for row in rows]
+    return kind_named(rows[0].kind).together(results) if len(results) > 1 else results
 
 
 def merged_reports(
     versions: Collection[int], kinds: Collection[str]
 ) -> Mapping[tuple[int, str], Parsed]:
-    """Return (artifact version, kind) → what all its reports say together; one query.
+    """Return (artifact version, kind) → its merged reports; one query.
 
-    Where reports have different values for the same, that of the newest. An excuse that has run out
-    says nothing any more.
+    If reports have different values for the same fact, the newest wins. Expired VEX reports are
+    ignored.
     """
     now = timezone.now()
-    said: dict[tuple[int, str], list[Parsed]] = defaultdict(list)
+    results: dict[tuple[int, str], list[Parsed]] = defaultdict(list)
     groups = group_by_version(_counting(kinds).about_content(versions))
     for (version, kind), rows in groups.items():
         for row in rows:
-            has_run_out = row.valid_until is not None and row.valid_until <= now
-            is_void = has_run_out and kind_named(kind).excuses_others
-            if version and version in versions and not is_void:
-                said[version, kind].append(said_by(row))
+            is_expired = row.valid_until is not None and row.valid_until <= now
+            is_ignored = is_expired and kind_named(kind).excuses_others
+            if version and version in versions and not is_ignored:
+                results[version, kind].append(said_by(row))
     return {
         (version, kind): kind_named(kind).together(reports)[-1]
-        for (version, kind), reports in said.items()
+        for (version, kind), reports in results.items()
     }
 
 
 def _seen(row: Evidence, name: str, ran: bytes) -> EvidenceSeen:
-    said = said_by(row)
+    results = said_by(row)
     return EvidenceSeen(
         kind=row.kind,
-        outcome=said.outcome,
-        facts=said.facts,
+        outcome=results.outcome,
+        facts=results.facts,
         added_at=row.added_at,
         valid_until=row.valid_until,
-        summary=said.summary,
+        summary=results.summary,
         name=name,
         signed_by=row.signatures,
         ran=ran,

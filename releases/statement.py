@@ -1,7 +1,7 @@
-"""What one signs, and what is different about it later.
+"""Build and compare approval statements.
 
-The statement is the canonical document of everything that was put to the vote. Whatever changes one of
-its members changes its digest, and the approvals given to the old one no longer count (design, rule 3).
+The statement is the canonical document of everything being approved. A change to any field changes
+its digest and invalidates earlier approvals.
 """
 
 from collections.abc import Mapping, Sequence
@@ -23,14 +23,14 @@ VERSION = "gatehouse.statement/v1"
 _SAID = {
     "release": "the release",
     "environment": "the environment",
-    "target": "the target",
+    "target": "the deployment target",
     "policy": "the policy",
     "baselines": "a baseline policy",
     "gates": "the gate inputs",
     "kind": "the kind of change",
-    "not_before": "the time it may begin",
-    "lifted_bars": "a bar that was lifted",
-    "standard": "whether it is a standard change",
+    "not_before": "the earliest start",
+    "lifted_bars": "the quarantine history",
+    "standard": "the standard change classification",
 }
 
 
@@ -42,23 +42,24 @@ def statement_of(
     bars: Sequence[BarOn],
     standard: Mapping[str, Any] | None = None,
 ) -> Mapping[str, Any]:
-    """Return the document; every member is exact (no floats) and none is personal data.
+    """Return the statement document. It contains no floats and no personal data.
 
-    What runs there is part of it, and may move while people sign. The present statement goes on as long as
-    nothing else differs and what it showed covers the step that is left; see ``releases.step``. Statements of
-    old do not say what ran there: what was there when the request was evaluated last stands for it.
+    The deployed versions are part of it, and may change while approvals are collected. The current
+    statement is reused as long as nothing else differs and it covers the remaining change; see
+    ``releases.step``. Legacy statements lack the deployed versions, so those of the last evaluation
+    are used.
     """
-    said = _said(change_request, policies.version, gates) | _lifted(bars)
+    fields = _said(change_request, policies.version, gates) | _lifted(bars)
     if policies.baseline_versions:
-        said["baselines"] = [_policy(version) for version in policies.baseline_versions]
+        fields["baselines"] = [_policy(version) for version in policies.baseline_versions]
     if standard is not None:
-        said["standard"] = dict(standard)
-    present = change_request.statement
-    if present is not None and _binding(present.document) == _binding(said):
-        shown = present.document.get("running", change_request.running)
-        if shown is None or covers(shown, steps):
-            return dict(present.document)
-    return {**said, "running": as_stated(steps)}
+        fields["standard"] = dict(standard)
+    current = change_request.statement
+    if current is not None and _binding(current.document) == _binding(fields):
+        stated_versions = current.document.get("running", change_request.running)
+        if stated_versions is None or covers(stated_versions, steps):
+            return dict(current.document)
+    return {**fields, "running": as_stated(steps)}
 
 
 def _said(
@@ -69,7 +70,7 @@ def _said(
     release = change_request.release
     environment = change_request.environment
     takes_back = change_request.takes_back_id
-    target_of = import_string(settings.STATEMENT_TARGET)
+    describe_target = import_string(settings.STATEMENT_TARGET)
     return {
         **_filled_in(change_request),
         **({"takes_back": takes_back} if takes_back else {}),
@@ -79,7 +80,7 @@ def _said(
         "project": change_request.project.slug,
         "release": {"version": release.version, "content_digest": release.content_digest},
         "environment": {"name": environment.name, "tier": environment.tier},
-        "target": target_of(environment),
+        "target": describe_target(environment),
         "policy": _policy(policy_version),
         "gates": list(gates),
         "not_before": change_request.not_before.isoformat() if change_request.not_before else None,
@@ -87,21 +88,21 @@ def _said(
 
 
 def _filled_in(change_request: ChangeRequest) -> dict[str, Any]:
-    """Return what the requester set; long texts may name people, whom no statement names."""
-    filled_in = {}
+    """Return the requester's fields, except text fields, which may contain personal data."""
+    values = {}
     for name, field in ChangeRequest.asked_fields().items():
         value = getattr(change_request, name)
         if value and not isinstance(field, TextField):
-            filled_in[name] = value.isoformat() if isinstance(value, datetime) else value
-    return filled_in
+            values[name] = value.isoformat() if isinstance(value, datetime) else value
+    return values
 
 
 def _lifted(bars: Sequence[BarOn]) -> dict[str, Any]:
-    """Whoever signs for what was barred once has to know it; a statement without such a bar says nothing."""
+    """Approvers must know about removed quarantines. The field is omitted if there are none."""
     lifted = [
-        {"bar": each.bar.pk, "digest": each.bar.digest}
-        for each in bars
-        if each.bar.lifted_at is not None
+        {"bar": bar.bar.pk, "digest": bar.bar.digest}
+        for bar in bars
+        if bar.bar.lifted_at is not None
     ]
     return {"lifted_bars": lifted} if lifted else {}
 
@@ -112,17 +113,20 @@ def digest_of_statement(document: Mapping[str, Any]) -> str:
 
 
 def what_changed(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[str]:
-    """Return in words which members differ, the gates one by one."""
-    asked = {
+    """Describe the fields that differ, listing gates individually."""
+    requester_labels = {
         name: f"the {field.verbose_name}" for name, field in ChangeRequest.asked_fields().items()
     }
     changed = [
-        said for member, said in (asked | _SAID).items() if before.get(member) != after.get(member)
+        label
+        for key, label in (requester_labels | _SAID).items()
+        if before.get(key) != after.get(key)
     ]
     if _SAID["gates"] in changed:
         changed.remove(_SAID["gates"])
         changed += _gates_changed(before["gates"], after["gates"])
-    # Statements of old do not say what ran there: if nothing else differs, it is that.
+    # Legacy statements lack the deployed versions. If nothing else differs, those must have
+    # changed.
     if "running" in before or not changed:
         changed += _running_changed(before.get("running", []), after.get("running", []))
     return changed
@@ -131,10 +135,10 @@ def what_changed(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[st
 def _running_changed(
     before: Sequence[Mapping[str, Any]], after: Sequence[Mapping[str, Any]]
 ) -> list[str]:
-    new = [f"{each['artifact']} {each['version']}" for each in after if each not in before]
+    new = [f"{entry['artifact']} {entry['version']}" for entry in after if entry not in before]
     if new:
-        return [f"what runs there (now {', '.join(new)})"]
-    return ["what runs there"] if before != after else []
+        return [f"the deployed versions (now {', '.join(new)})"]
+    return ["the deployed versions"] if before != after else []
 
 
 def _gates_changed(
@@ -149,7 +153,8 @@ def _gates_changed(
 def _binding(document: Mapping[str, Any]) -> dict[str, Any]:
     """Return the fields that must not change under an approval.
 
-    Approvals depend on whether a change is standard, not on the list of reasons why it is not.
+    Approvals depend on whether a change is standard, not on the wording of the reasons why it is
+    not.
     """
     fields = {name: value for name, value in document.items() if name != "running"}
     if "standard" in fields and not fields["standard"]["result"]:
@@ -158,9 +163,9 @@ def _binding(document: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def reports_behind(gate: Mapping[str, Any]) -> list[str]:
-    """Return the digests of the reports that a gate of a statement was read from.
+    """Return the digests of the reports behind a gate entry of a statement.
 
-    `evidence` is the newest; `reports` is there only where they were several.
+    `evidence` is the newest report; `reports` is present only if there were several.
     """
     newest = [gate["evidence"]] if gate["evidence"] else []
     return list(gate.get("reports", newest))

@@ -1,4 +1,4 @@
-"""The life cycle of a change request, as data.
+"""The state machine of a change request.
 
 ::
 
@@ -8,18 +8,18 @@
                 │                  ├→ withdrawn · superseded              deploying → verifying → deployed
                 │                                                             └────┬────┘            │
                 └── content, policy, evidence,                    failed · errored ┤            rolled_back
-                    approver standing or clock changed           aborted_by_freeze ┘
+                    approver eligibility or time changed         aborted_by_freeze ┘
 
-What is approved is ``scheduled`` while something holds its start (``releases.may_begin``), and ``queued``
-once it may begin. ``rejected`` is final and not ``expired``; ``failed`` is a definite no and not ``errored``
-(could not tell). What is not in the table is refused, and a test walks the table's complement.
+An approved request is ``scheduled`` while something blocks its start (``releases.may_begin``), and ``queued``
+once it may start. ``failed`` is a confirmed failure, while ``errored`` means that the result is unknown.
+Transitions that are not in the table are rejected; a test covers all of them.
 """
 
 from django.db.models import TextChoices
 
 
 class ChangeRequestState(TextChoices):
-    """Where a change request stands."""
+    """The states of a change request."""
 
     SUBMITTED = "submitted", "Submitted"
     CHECKING = "checking", "Checking"
@@ -42,11 +42,11 @@ class ChangeRequestState(TextChoices):
 
 
 class Verb(TextChoices):
-    """What can happen to a change request."""
+    """The transitions of a change request. Labels complete the phrase "Cannot … CR-12"."""
 
     CHECK = "check", "check"
     BLOCK = "block", "block"
-    ASK = "ask", "ask for approval"
+    ASK = "ask", "request approval for"
     APPROVE = "approve", "approve"
     SCHEDULE = "schedule", "schedule"
     QUEUE = "queue", "queue"
@@ -66,7 +66,7 @@ class Verb(TextChoices):
 _S = ChangeRequestState
 _WAITING = (_S.CHECKING, _S.BLOCKED, _S.AWAITING_APPROVAL)
 GRANTED = (_S.APPROVED, _S.SCHEDULED, _S.QUEUED)
-"""Signed, and not begun."""
+"""Approved but not started."""
 BEGUN = (_S.DEPLOYING, _S.VERIFYING)
 
 TRANSITIONS: dict[tuple[ChangeRequestState, Verb], ChangeRequestState] = {
@@ -93,13 +93,13 @@ TRANSITIONS: dict[tuple[ChangeRequestState, Verb], ChangeRequestState] = {
 }
 
 OPEN = frozenset({_S.SUBMITTED, *_WAITING, *GRANTED})
-"""Not yet begun: content, policy and evidence still matter."""
+"""Not started yet, so changes to content, policy and evidence still apply."""
 
 UNDER_WAY = (*sorted(OPEN), *BEGUN)
-"""Asked for and not ended, begun or not."""
+"""Submitted and not ended, whether started or not."""
 
 CHECKED_AGAIN = frozenset({*_WAITING, *GRANTED})
-"""Evaluated again when something they depend on changes."""
+"""Re-evaluated when one of their inputs changes."""
 
 FINAL = frozenset(
     {
@@ -114,7 +114,7 @@ FINAL = frozenset(
         _S.ROLLED_BACK,
     }
 )
-"""Nothing moves them any more, except ``deployed`` to ``rolled_back``."""
+"""Terminal states. The only further transition is from ``deployed`` to ``rolled_back``."""
 
 STUCK = (_S.FAILED, _S.ERRORED, _S.REJECTED, _S.EXPIRED, _S.ABORTED_BY_FREEZE)
-"""Ended otherwise than wished: whoever asked for it has to ask again."""
+"""Ended unsuccessfully; the requester has to submit a new request."""

@@ -1,9 +1,9 @@
-"""From what, to what: the step that a release means for an environment, artifact by artifact.
+"""The version change that a release makes in an environment, per artifact.
 
-People sign a step. It stays the one that they signed while it only gets smaller: what arrived meanwhile lies
-between what they were shown there and what they signed for. Anything else would be undone, or changed further
-than they saw. It has to lie between by its label and by its age: a hotfix 1.1.1 that was built after 1.2
-mends what 1.2 may still have wrong.
+Approvers approve a change from one version to another. Their approval stays valid while that change
+only gets smaller, that is, while any version deployed in the meantime lies between the two.
+Otherwise the deployment would revert something, or change more than they saw. A version must lie
+between by label and by age: a hotfix 1.1.1 built after 1.2 may contain a fix that 1.2 lacks.
 """
 
 from collections import defaultdict
@@ -18,11 +18,12 @@ from releases.present import Present
 
 @dataclass(frozen=True)
 class Step:
-    """One artifact of the release.
+    """The change of one artifact.
 
     Attributes:
-        to: what would run.
-        present: what runs there. After a deployment whose end nobody could tell, also what may run.
+        to: the requested version.
+        present: the deployed version, and any that may be live after a deployment with an unknown
+            result.
     """
 
     to: ArtifactVersion
@@ -30,99 +31,103 @@ class Step:
 
     @property
     def replaced(self) -> list[Present]:
-        """What would make room for other bytes."""
-        return [each for each in self.present if each.version.digest != self.to.digest]
+        """The deployed versions whose digest differs from the requested one."""
+        return [deployed for deployed in self.present if deployed.version.digest != self.to.digest]
 
     @property
     def undone(self) -> list[Present]:
-        """What is newer there or was built later, and would be replaced all the same."""
+        """The replaced versions that are newer or were built later than the requested one."""
         return [
-            each
-            for each in self.replaced
-            if is_newer(each.version, self.to) or was_registered_later(each.version, self.to)
+            deployed
+            for deployed in self.replaced
+            if is_newer(deployed.version, self.to)
+            or was_registered_later(deployed.version, self.to)
         ]
 
     def goes_back_from(self, present: Present) -> bool:
-        """Return whether people would call it the older one."""
+        """Return whether replacing this version is a downgrade."""
         return present in self.replaced and is_newer(present.version, self.to)
 
 
 Stated = list[dict[str, Any]]
-"""As it stands in a statement: ``[{artifact, version, digest}]``, by the artifacts' names."""
+"""The deployed versions in a statement: ``[{artifact, version, digest}]``, ordered by artifact name."""
 
 
 def steps_of(versions: Iterable[ArtifactVersion], present: Iterable[Present]) -> list[Step]:
-    """Return one step per version, by the artifacts' names."""
-    there: dict[int, list[Present]] = defaultdict(list)
-    for each in present:
-        there[each.version.artifact_id].append(each)
+    """Return one change per version, ordered by artifact name."""
+    by_artifact: dict[int, list[Present]] = defaultdict(list)
+    for deployed in present:
+        by_artifact[deployed.version.artifact_id].append(deployed)
     ordered = sorted(versions, key=lambda version: version.artifact.name)
-    return [Step(version, tuple(there[version.artifact_id])) for version in ordered]
+    return [Step(version, tuple(by_artifact[version.artifact_id])) for version in ordered]
 
 
 def as_stated(steps: Iterable[Step]) -> Stated:
-    """Return what the release replaces, for the statement; nothing for what runs there for the first time."""
+    """Serialize the deployed versions for the approval statement. First deployments have no entry."""
     return [
         {
-            "artifact": each.version.artifact.name,
-            "version": each.version.version,
-            "digest": each.version.digest,
+            "artifact": deployed.version.artifact.name,
+            "version": deployed.version.version,
+            "digest": deployed.version.digest,
         }
-        | ({} if each.is_certain else {"certain": False})
+        | ({} if deployed.is_certain else {"certain": False})
         for step in steps
-        for each in step.present
+        for deployed in step.present
     ]
 
 
 def as_read(steps: Iterable[Step]) -> list[dict[str, Any]]:
-    """Return what runs there for the API and the pages, with who brought it and whether it is newer."""
+    """Serialize the deployed versions for the API and pages, with their change request and downgrade flag."""
     return [
         {
-            "artifact": each.version.artifact.name,
-            "version": each.version.version,
-            "digest": each.version.digest,
-            "change_request": each.number,
-            "is_certain": each.is_certain,
-            "is_newer": step.goes_back_from(each),
+            "artifact": deployed.version.artifact.name,
+            "version": deployed.version.version,
+            "digest": deployed.version.digest,
+            "change_request": deployed.number,
+            "is_certain": deployed.is_certain,
+            "is_newer": step.goes_back_from(deployed),
         }
         for step in steps
-        for each in step.present
+        for deployed in step.present
     ]
 
 
-def covers(shown: Stated, steps: Iterable[Step]) -> bool:
-    """Return whether the step is the one that people were shown, or a smaller one; at most one query."""
-    digests = {(each["artifact"], each["digest"]) for each in shown}
-    arrived = [
-        (step.to, each.version)
+def covers(stated: Stated, steps: Iterable[Step]) -> bool:
+    """Return whether the change is the one that approvers saw, or a smaller one; at most one query."""
+    digests = {(deployed["artifact"], deployed["digest"]) for deployed in stated}
+    deployed_since = [
+        (step.to, deployed.version)
         for step in steps
-        for each in step.replaced
-        if (step.to.artifact.name, each.version.digest) not in digests
+        for deployed in step.replaced
+        if (step.to.artifact.name, deployed.version.digest) not in digests
     ]
-    if not arrived:
+    if not deployed_since:
         return True
-    known = _versions_of(shown, [to.artifact_id for to, _ in arrived])
-    return all(_lies_between(other, to, known[to.artifact_id]) for to, other in arrived)
+    stated_versions = _versions_of(stated, [to.artifact_id for to, _ in deployed_since])
+    return all(
+        _lies_between(other, to, stated_versions[to.artifact_id]) for to, other in deployed_since
+    )
 
 
-def _versions_of(shown: Stated, artifacts: Iterable[int]) -> Mapping[int, list[ArtifactVersion]]:
-    labels = {(each["artifact"], each["version"]) for each in shown}
+def _versions_of(stated: Stated, artifacts: Iterable[int]) -> Mapping[int, list[ArtifactVersion]]:
+    labels = {(deployed["artifact"], deployed["version"]) for deployed in stated}
     versions = ArtifactVersion.objects.filter(
         artifact__in=artifacts, version__in=[label for _, label in labels]
     )
-    found: dict[int, list[ArtifactVersion]] = defaultdict(list)
+    by_artifact: dict[int, list[ArtifactVersion]] = defaultdict(list)
     for version in versions.select_related("artifact"):
         if (version.artifact.name, version.version) in labels:
-            found[version.artifact_id].append(version)
-    return found
+            by_artifact[version.artifact_id].append(version)
+    return by_artifact
 
 
 def _lies_between(
-    other: ArtifactVersion, to: ArtifactVersion, shown: Sequence[ArtifactVersion]
+    other: ArtifactVersion, to: ArtifactVersion, stated: Sequence[ArtifactVersion]
 ) -> bool:
-    """Where nothing ran, everything older lies between."""
-    ends = [to, *shown]
+    """If nothing was deployed before, every older version lies between."""
+    ends = [to, *stated]
     return not any(
-        all(newer(other, end) for end in ends) or (shown and all(newer(end, other) for end in ends))
+        all(newer(other, end) for end in ends)
+        or (stated and all(newer(end, other) for end in ends))
         for newer in (is_newer, was_registered_later)
     )

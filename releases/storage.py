@@ -1,4 +1,4 @@
-"""Where raw evidence lies: files named by the hash of their content."""
+"""Content-addressed storage for evidence files."""
 
 import hashlib
 import os
@@ -18,12 +18,12 @@ _CHUNK = 1024 * 1024
 
 
 class DurableFileSystemStorage(FileSystemStorage):
-    """A file appears whole or not at all: written aside, flushed to disk, then renamed."""
+    """Writes atomically: to a temporary file that is flushed to disk and then renamed."""
 
     def _save(self, name: str, content: "File[Any]") -> str:
         path = Path(self.path(name))
         path.parent.mkdir(parents=True, exist_ok=True)
-        handle, aside = tempfile.mkstemp(dir=path.parent, prefix=".writing-")
+        handle, temp_path = tempfile.mkstemp(dir=path.parent, prefix=".writing-")
         try:
             with os.fdopen(handle, "wb") as out:
                 for chunk in content.chunks():
@@ -32,15 +32,15 @@ class DurableFileSystemStorage(FileSystemStorage):
                 os.fsync(out.fileno())
                 if self.file_permissions_mode is not None:
                     os.fchmod(out.fileno(), self.file_permissions_mode)
-            Path(aside).replace(path)
-        except BaseException:  # also when the worker is told to stop: no half file stays
-            Path(aside).unlink(missing_ok=True)
+            Path(temp_path).replace(path)
+        except BaseException:  # includes worker shutdown, so that no partial file remains
+            Path(temp_path).unlink(missing_ok=True)
             raise
         return name
 
 
 def name_of(sha256: str) -> str:
-    """Return the file name of this content."""
+    """Return the storage path for a SHA-256."""
     return f"{sha256[:2]}/{sha256[2:4]}/{sha256}"
 
 
@@ -57,10 +57,10 @@ def hash_of(stream: BinaryIO) -> tuple[str, int]:
 
 
 def keep(stream: BinaryIO, sha256: str) -> None:
-    """Store the bytes under their hash, unless they are there already.
+    """Store the file under its hash, unless an intact copy exists.
 
     Raises:
-        EvidenceNotKept: the disk refused; nothing half-written is left under the name.
+        EvidenceNotKept: the write failed; no partial file remains.
     """
     store = storages["evidence"]
     name = name_of(sha256)
@@ -73,30 +73,31 @@ def keep(stream: BinaryIO, sha256: str) -> None:
     except OSError as error:
         log.exception("evidence_not_kept", sha256=sha256)
         raise EvidenceNotKept(
-            f"The report could not be kept: {error.strerror or 'the disk refused'}. Nothing was "
-            "recorded; send it again when the operator has made room."
+            f"The report could not be stored: {error.strerror or 'write error'}. Nothing was "
+            "recorded. Ask an administrator to check the evidence storage, then upload it again."
         ) from error
 
 
 def open_bytes(sha256: str) -> IO[bytes]:
-    """Open the raw bytes for reading, once they are known to be the ones that were recorded.
+    """Open a stored file after verifying its hash.
 
     Raises:
-        EvidenceLost: they are not there any more, or are others.
+        EvidenceLost: the file is missing or corrupted.
     """
     if not _is_whole(sha256):
         log.error("evidence_lost", sha256=sha256)
         raise EvidenceLost(
-            f"The store no longer has the report with the SHA-256 {sha256}. Its facts and this hash stay "
-            "on record; an operator can restore the file from a backup, or send the report again."
+            f"The report file with SHA-256 {sha256} is missing or corrupted. Its parsed results "
+            "and hash are still on record. Restore the file from a backup, or upload the report "
+            "again."
         )
     return storages["evidence"].open(name_of(sha256), "rb")
 
 
 def _is_whole(sha256: str) -> bool:
-    """Return whether the store has these very bytes: a hash costs less than a false proof."""
+    """Return whether the stored file exists and matches its hash."""
     try:
-        with storages["evidence"].open(name_of(sha256), "rb") as kept:
-            return hash_of(cast("BinaryIO", kept))[0] == sha256
+        with storages["evidence"].open(name_of(sha256), "rb") as stored:
+            return hash_of(cast("BinaryIO", stored))[0] == sha256
     except (FileNotFoundError, NotADirectoryError):
         return False

@@ -1,4 +1,4 @@
-"""What workers do for decisions: find the row, call the action."""
+"""Celery tasks that re-evaluate change requests."""
 
 from datetime import timedelta
 
@@ -20,9 +20,9 @@ from releases.states import GRANTED, OPEN
 log = structlog.get_logger(__name__)
 
 SWEEP_AT_MOST = 200
-"""Rows of one sweep; the next one comes in seconds."""
+"""The number of requests per sweep. The next sweep follows within seconds."""
 TAKEN_FOR = timedelta(minutes=1)
-"""How long another sweep leaves a row alone: the evaluation says when it is due again."""
+"""How long other sweeps skip a claimed request. Its evaluation then sets the next due time."""
 
 
 @shared_task(name="releases.reevaluate", soft_time_limit=60)
@@ -34,7 +34,7 @@ def reevaluate(number: int) -> None:
 
 @shared_task(name="releases.reevaluate_environment", soft_time_limit=300)
 def reevaluate_environment(environment_id: int) -> None:
-    """Evaluate the open change requests of an environment: its policy, target or people changed."""
+    """Evaluate an environment's open change requests after its policy, target or approvers changed."""
     numbers = _open().filter(environment_id=environment_id).values_list("number", flat=True)
     for number in numbers:
         reevaluate(number)
@@ -42,7 +42,7 @@ def reevaluate_environment(environment_id: int) -> None:
 
 @shared_task(name="releases.reevaluate_project", soft_time_limit=300)
 def reevaluate_project(project_id: int) -> None:
-    """Evaluate the open change requests of a project: who holds which role changed."""
+    """Evaluate a project's open change requests after its role memberships changed."""
     for environment_id in Environment.objects.filter(project_id=project_id).values_list(
         "pk", flat=True
     ):
@@ -51,20 +51,21 @@ def reevaluate_project(project_id: int) -> None:
 
 @shared_task(name="releases.sweep", soft_time_limit=120)
 def sweep() -> None:
-    """Evaluate what is due: marked by new evidence, scheduled, or run out.
+    """Evaluate the requests that are due: marked, scheduled or expired.
 
-    What is signed goes first, since it may begin at once. It stays due until it is evaluated: as long as it
-    is, nothing that was asked for later begins before it. Sweeps that overlap share the others.
+    Approved requests go first, because they may start immediately. They stay due until evaluated,
+    which keeps later requests from starting before them. Overlapping sweeps share the remaining
+    requests.
     """
     now = timezone.now()
-    # Nothing is left alone for longer: what is due later was looked at before the clock was set back.
+    # A due time beyond the maximum interval means that the system clock was set back.
     is_due = Q(check_again_at__lte=now) | Q(check_again_at__gt=now + LOOK_AGAIN)
     due = _open().filter(is_due)
-    is_signed = Q(state__in=GRANTED)
-    signed_first = Case(When(is_signed, then=0), default=1)
-    in_order = due.order_by(signed_first, "check_again_at", "number")
+    is_approved = Q(state__in=GRANTED)
+    approved_first = Case(When(is_approved, then=0), default=1)
+    in_order = due.order_by(approved_first, "check_again_at", "number")
     for number in in_order.values_list("number", flat=True)[:SWEEP_AT_MOST]:
-        later = Case(When(is_signed, then="check_again_at"), default=timezone.now() + TAKEN_FOR)
+        later = Case(When(is_approved, then="check_again_at"), default=timezone.now() + TAKEN_FOR)
         if due.filter(number=number).update(check_again_at=later):
             _reevaluate_one_of_many(number)
 
@@ -73,8 +74,8 @@ def _reevaluate_one_of_many(number: int) -> None:
     try:
         reevaluate(number)
     except (InterfaceError, OperationalError, SoftTimeLimitExceeded):
-        raise  # it would be the same with the others
-    except Exception:  # one that cannot be evaluated must not stop the others; it is due again
+        raise  # the other requests would fail the same way
+    except Exception:  # one failing request must not stop the others; it becomes due again
         log.exception("not_evaluated", change_request=number)
 
 

@@ -1,4 +1,4 @@
-"""The signers that a project trusts, as signatures are checked against them."""
+"""Convert a project's trusted signers to the form used for signature verification."""
 
 import json
 from functools import cache
@@ -10,17 +10,19 @@ from releases.models import TrustedSigner
 from releases.signatures.trust import Trust
 
 _PUBLIC_ROOT: Final = Path(__file__).parent / "signatures" / "sigstore_public_root.json"
-"""From `sigstore/sigstore-python` (Apache-2.0) as of August 2026. An old one opens nothing: it only fails to
-know authorities and logs that were added since."""
+"""From `sigstore/sigstore-python` (Apache-2.0) as of August 2026.
+
+An outdated copy is safe: it only lacks authorities and logs that were added since.
+"""
 
 
 def trusts_of(project: Project) -> list[Trust]:
-    """Return whom the project trusts now; one query."""
-    return [trust_in(each) for each in TrustedSigner.objects.standing().filter(project=project)]
+    """Return the project's active trusted signers; one query."""
+    return [trust_in(signer) for signer in TrustedSigner.objects.standing().filter(project=project)]
 
 
 def trust_in(signer: TrustedSigner) -> Trust:
-    """Return it as signatures are checked against it."""
+    """Convert one signer."""
     return Trust(
         signer.name,
         signer.public_key,

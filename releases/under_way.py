@@ -1,4 +1,4 @@
-"""What accounts and tokens set in motion here: change requests, and signatures that stand."""
+"""The open change requests and approvals of an account or token, to stop when it loses access."""
 
 from functools import partial
 
@@ -19,7 +19,7 @@ from releases.states import BEGUN, OPEN, UNDER_WAY, ChangeRequestState, Verb
 
 
 def change_requests_of(cause: Cause) -> list[UnderWay]:
-    """Return the change requests that the cause opened and that have not ended; one query."""
+    """Return the unfinished change requests submitted by the account or token; one query."""
     rows = (
         ChangeRequest.objects.filter(
             opened_by(cause, stream="change-request/"),
@@ -33,16 +33,16 @@ def change_requests_of(cause: Cause) -> list[UnderWay]:
 
 
 def signatures_of(cause: Cause) -> list[UnderWay]:
-    """Return what was signed by the token for changes that have not begun; two queries.
+    """Return the approvals given with the token for changes that have not started; two queries.
 
-    Of an account that is closed no signature counts any more, whatever else becomes of its work.
+    Approvals of a deactivated account are invalidated regardless, so they are not listed.
     """
     if cause.token is None or not cause.account.is_person:
         return []
-    given = named_by(cause.token, ReleaseEvent.APPROVED, "data__approval")
+    approval_ids = named_by(cause.token, ReleaseEvent.APPROVED, "data__approval")
     rows = (
         Approval.objects.filter(
-            pk__in=given,
+            pk__in=approval_ids,
             voided_at=None,
             decision=ApprovalDecision.APPROVED,
             change_request__state__in=OPEN,
@@ -71,8 +71,8 @@ def _request(row: ChangeRequest) -> UnderWay:
 def _signature(approval: Approval) -> UnderWay:
     row = approval.change_request
     return UnderWay(
-        name=f"signature on {row.label}",
-        what=f"{_aim(row)}: signed with it.",
+        name=f"approval of {row.label}",
+        what=f"{_aim(row)}: approved with this token.",
         address=address_of(row.number),
         project_id=row.project_id,
         has_begun=False,
@@ -88,7 +88,7 @@ def _withdraw(number: int, *, why: str, by: User) -> bool:
     change_request = lock_change_request(number)
     if change_request.state not in OPEN:
         return False
-    comment = f"It was stopped, since {why}."
+    comment = f"Stopped because {why}."
     move(change_request, Verb.WITHDRAW, ReleaseEvent.WITHDRAWN, by=by, private={"comment": comment})
     return True
 
@@ -106,7 +106,7 @@ def _void(approval_id: int, number: int, *, why: str, by: User) -> bool:
         by=by,
         private={"people": Personal(approval.person_name, approval.person.pseudonym)},
         approvals=[approval.pk],
-        what="the standing of the token by which it was given",
+        what="the status of the API token used to approve",
     )
     mark_for_evaluation(Q(pk=number))
     return True

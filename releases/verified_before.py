@@ -1,7 +1,7 @@
-"""Verified in other environments before, and run there long enough, as the policy asks.
+"""Check that a release was verified in earlier environments and ran there for the required soak time.
 
-Only time counts in which all of the release ran there: none while something else was in its place, and more
-again from its return on.
+Only time during which all of its artifacts were live counts. The clock pauses while one is replaced
+and resumes when it returns.
 """
 
 from collections.abc import Iterable, Sequence
@@ -22,7 +22,7 @@ from releases.states import ChangeRequestState
 
 @dataclass(frozen=True)
 class VerifiedBefore:
-    """The answer for one environment, and when it will be another one by itself."""
+    """The result for one environment, and when it will change with time alone."""
 
     environment: str
     outcome: GateOutcome
@@ -35,13 +35,13 @@ def verified_before(
     versions: Sequence[ArtifactVersion],
     at: datetime,
 ) -> list[VerifiedBefore]:
-    """Return one answer per environment that the policy names; two queries at most."""
+    """Return one result per environment that the policy names; at most two queries."""
     if not requires.verified_in:
         return []
     release = change_request.release
     verified = {
-        name: (place, since)
-        for today, former, place, since in ChangeRequest.objects.filter(
+        name: (environment_id, since)
+        for today, former, environment_id, since in ChangeRequest.objects.filter(
             environment__in=Environment.objects.called(requires.verified_in),
             project_id=change_request.project_id,
             release__content_digest=release.content_digest,
@@ -53,15 +53,19 @@ def verified_before(
         )
         for name in (today, *former)
     }
-    wanted = timedelta(hours=requires.soak_hours or 0)
-    spans = spans_in(list({place for place, _ in verified.values()}), versions) if wanted else []
-    answers = []
+    required = timedelta(hours=requires.soak_hours or 0)
+    spans = (
+        spans_in(list({environment_id for environment_id, _ in verified.values()}), versions)
+        if required
+        else []
+    )
+    results = []
     for name in requires.verified_in:
-        place, since = verified.get(name, (None, None))
-        there = [span for span in spans if span.environment_id == place]
-        soak = _Soak(wanted, _all_at_once(there, versions, at), at)
-        answers.append(_answer(release.version, name, since, soak))
-    return answers
+        environment_id, since = verified.get(name, (None, None))
+        environment_spans = [span for span in spans if span.environment_id == environment_id]
+        soak = _Soak(required, _all_at_once(environment_spans, versions, at), at)
+        results.append(_answer(release.version, name, since, soak))
+    return results
 
 
 _Time: TypeAlias = tuple[datetime, datetime]
@@ -69,7 +73,7 @@ _Time: TypeAlias = tuple[datetime, datetime]
 
 @dataclass(frozen=True)
 class _Soak:
-    """How long it has to run, and when it did."""
+    """The required soak time, and the spans during which the release was live."""
 
     wanted: timedelta
     times: Sequence[_Time]
@@ -92,47 +96,48 @@ class _Soak:
 def _all_at_once(
     spans: Iterable[Span], versions: Iterable[ArtifactVersion], at: datetime
 ) -> list[_Time]:
-    """Return when all artifacts of the release ran, oldest first."""
+    """Return the spans during which all artifacts of the release were live, oldest first."""
     times: dict[int, list[_Time]] = {version.artifact_id: [] for version in versions}
     for span in spans:
         times[span.artifact_id].append((span.began, span.ended or at))
     return reduce(_overlaps, times.values())
 
 
-def _overlaps(ones: list[_Time], others: list[_Time]) -> list[_Time]:
-    both = [(max(one[0], other[0]), min(one[1], other[1])) for one in ones for other in others]
+def _overlaps(spans: list[_Time], others: list[_Time]) -> list[_Time]:
+    both = [(max(span[0], other[0]), min(span[1], other[1])) for span in spans for other in others]
     return [(begin, end) for begin, end in both if begin < end]
 
 
 def _answer(version: str, name: str, since: datetime | None, soak: _Soak) -> VerifiedBefore:
-    """Say it in words that stay the same while nothing but the clock moves."""
+    """Build the result. Its message must not change while only time passes."""
     if since is None:
-        sentence = f"Release {version} has not been deployed to {name} and verified there."
+        message = f"Release {version} has not been deployed to {name} and verified there."
         unmet = {f"deployment to {name}": 1, **soak.violations}
-        return _not_yet(name, sentence, f"Promote it to {name} first.", unmet)
+        return _not_yet(name, message, f"Promote it to {name} first.", unmet)
     if soak.ran >= soak.wanted:
-        sentence = f"Release {version} was verified in {name} on {since:%Y-%m-%d}."
-        return VerifiedBefore(name, GateOutcome(GateVerdict.PASS, sentence))
-    wants = f"the {_hours(soak.wanted)} that the policy wants"
+        message = f"Release {version} was verified in {name} on {since:%Y-%m-%d}."
+        return VerifiedBefore(name, GateOutcome(GateVerdict.PASS, message))
+    requirement = f"the required {_hours(soak.wanted)}"
     if soak.goes_on:
         ready = soak.at + soak.wanted - soak.ran
-        sentence = f"Release {version} runs in {name}, but not yet for {wants}."
+        message = f"Release {version} is deployed in {name}, but has not yet run for {requirement}."
         return _not_yet(
-            name, sentence, f"Wait until {ready:%Y-%m-%d %H:%M} UTC.", soak.violations, ready
+            name, message, f"Wait until {ready:%Y-%m-%d %H:%M} UTC.", soak.violations, ready
         )
     ran = soak.ran - soak.ran % timedelta(minutes=1)
     return _not_yet(
         name,
-        f"Release {version} ran in {name} for {_hours(ran)} of {wants}, and does not run there now.",
-        f"Put it there again, and let it run for {_hours(soak.wanted - ran)} more.",
+        f"Release {version} ran in {name} for {_hours(ran)} of {requirement}, and is no longer "
+        "deployed there.",
+        f"Deploy it there again and let it run for another {_hours(soak.wanted - ran)}.",
         soak.violations,
     )
 
 
 def _not_yet(
-    name: str, sentence: str, remedy: str, unmet: Violations, changes_at: datetime | None = None
+    name: str, message: str, remedy: str, unmet: Violations, changes_at: datetime | None = None
 ) -> VerifiedBefore:
-    outcome = GateOutcome(GateVerdict.INCONCLUSIVE, sentence, remedy, unmet)
+    outcome = GateOutcome(GateVerdict.INCONCLUSIVE, message, remedy, unmet)
     return VerifiedBefore(name, outcome, changes_at)
 
 

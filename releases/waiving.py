@@ -24,7 +24,7 @@ PastFindings: TypeAlias = Callable[[datetime], Sequence[GateFinding]]
 _MAX_NAMED: Final = 5
 
 NEVER_WAIVED: Final = frozenset({KNOWN_AUTHORS})
-"""Without it nobody could be kept from signing their own change; a policy may allow unknown authors."""
+"""Separation of duties depends on this gate. A policy may allow unknown authors instead."""
 
 
 def with_waivers(
@@ -39,7 +39,7 @@ def with_waivers(
     Args:
         past_findings: returns the findings at an earlier time, for waivers without a stored scope.
     """
-    blocking = [each for each in findings if not each.lets_through]
+    blocking = [finding for finding in findings if not finding.lets_through]
     if not blocking:
         return list(findings)
     waivers = [
@@ -48,7 +48,10 @@ def with_waivers(
         if not involvement.reason(waiver.waived_by_id, waiver.waived_at)
     ]
     past = cache(past_findings)
-    return [_waived(each, waivers, past) if not each.lets_through else each for each in findings]
+    return [
+        _waived(finding, waivers, past) if not finding.lets_through else finding
+        for finding in findings
+    ]
 
 
 def build_scope(findings: Iterable[GateFinding]) -> dict[str, Violations]:
@@ -63,15 +66,15 @@ def _subject(finding: GateFinding) -> str:
 def _standing(
     change_request: ChangeRequest, blocking: Sequence[GateFinding], at: datetime
 ) -> list[Waiver]:
-    versions = {each.item.artifact_version_id for each in blocking if each.item}
-    concerned = Q(change_request=change_request.pk, artifact_version=None) | Q(
+    versions = {finding.item.artifact_version_id for finding in blocking if finding.item}
+    condition = Q(change_request=change_request.pk, artifact_version=None) | Q(
         environment=change_request.environment_id, artifact_version__in=versions
     )
-    return list(Waiver.objects.standing(at).filter(concerned).order_by("-expires_at", "-pk"))
+    return list(Waiver.objects.standing(at).filter(condition).order_by("-expires_at", "-pk"))
 
 
 def _waived(finding: GateFinding, waivers: Sequence[Waiver], past: PastFindings) -> GateFinding:
-    """Return the finding under the longest-lasting waiver that covers it, or say what is not covered."""
+    """Apply the longest-lasting waiver that covers the finding, or report what is not covered."""
     version = finding.item.artifact_version_id if finding.item else None
     uncovered = {
         waiver: find_uncovered(finding.violations, _accepted(waiver, finding, past))
@@ -103,7 +106,11 @@ def _accepted(waiver: Waiver, finding: GateFinding, past: PastFindings) -> Viola
     """Return the violations of this finding's subject that the waiver's author saw."""
     scope = waiver.scope
     if scope is None:  # granted before waivers stored their scope
-        scope = build_scope(then for then in past(waiver.waived_at) if then.gate == waiver.gate)
+        scope = build_scope(
+            past_finding
+            for past_finding in past(waiver.waived_at)
+            if past_finding.gate == waiver.gate
+        )
     if scope:
         return scope.get(_subject(finding), {})
     # The gate cannot be evaluated for the past. The waiver applies while nothing new is visible.

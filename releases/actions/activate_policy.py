@@ -1,4 +1,4 @@
-"""Put a published policy version in force in an environment."""
+"""Activate a published policy version in an environment."""
 
 from django.db.models import Q
 from django.utils import timezone
@@ -22,11 +22,11 @@ from releases.protection.policy_summary import summarize_for_review
 def activate_policy(
     environment: Environment, policy_version: PolicyVersion, *, by: User
 ) -> PolicyActivation:
-    """Replace the policy in force; open change requests are evaluated against the new one.
+    """Replace the active policy and re-evaluate open change requests against the new one.
 
     Raises:
-        NotPermitted: ``by`` may not choose the policy of this environment.
-        PolicyRefused: the version is a draft, or would let nothing new come there.
+        NotPermitted: ``by`` may not activate policies in this environment.
+        PolicyRefused: the version is a draft, or would block every new release.
         ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     locked = (
@@ -36,20 +36,21 @@ def activate_policy(
     )
     require(Permission.ACTIVATE_POLICY, by, locked)
     if policy_version.state != PolicyVersion.State.PUBLISHED:
-        raise PolicyRefused.of("version", "A draft cannot be put in force. Publish it first.")
+        raise PolicyRefused.of("version", "Cannot activate a draft. Publish it first.")
     policy = Policy.from_document(policy_version.document)
     _refuse_former_names(policy, locked)
     if set(locked.names) & set(policy.requires.verified_in):
         raise PolicyRefused.of(
             "environment",
-            f"{policy_version} wants a release to be verified in {locked.name} before, so no new one could "
-            "ever come there. Put it in force in the environments after it.",
+            f"Cannot activate {policy_version} in {locked.name}: it requires releases to be "
+            f"verified in {locked.name} first, so nothing new could be deployed. Activate it in a "
+            "later environment.",
         )
-    present = locked.policy_activations.filter(ended_at=None).first()
-    if present is not None and present.policy_version_id == policy_version.pk:
-        return present
+    current = locked.policy_activations.filter(ended_at=None).first()
+    if current is not None and current.policy_version_id == policy_version.pk:
+        return current
     if locked.protected:
-        _review(locked, present.policy_version if present else None, policy_version)
+        _review(locked, current.policy_version if current else None, policy_version)
     now = timezone.now()
     locked.policy_activations.filter(ended_at=None).update(ended_at=now)
     activation = PolicyActivation.objects.create(
@@ -61,7 +62,7 @@ def activate_policy(
         by=by,
         policy=str(policy_version),
         digest=policy_version.digest,
-        before=str(present.policy_version) if present else None,
+        before=str(current.policy_version) if current else None,
     )
     mark_for_evaluation(Q(environment=locked))
     return activation
@@ -81,15 +82,18 @@ def _review(environment: Environment, old: PolicyVersion | None, new: PolicyVers
 
 
 def _refuse_former_names(policy: Policy, environment: Environment) -> None:
-    """Gates see today's name: one that was written for the former would not hold there."""
+    """Reject a gate that tests for a former name of the environment; gates see only the current name."""
     for gate in policy.gates:
         texts = {
-            each.text.strip("\"'") for each in tokens_of(gate.expression) if each.kind == "string"
+            token.text.strip("\"'")
+            for token in tokens_of(gate.expression)
+            if token.kind == "string"
         }
         former = texts.intersection(environment.other_names)
         if former and environment.name not in texts and reads_environment_name(gate.expression):
             raise PolicyRefused.of(
                 "environment",
-                f"The gate {gate.name} asks for an environment called {min(former)}, and this one is "
-                f"called {environment.name} now. Let it name that too, or ask for environment.tier.",
+                f"The gate {gate.name} tests for the environment name {min(former)}, but this "
+                f"environment was renamed to {environment.name}. Add the new name to the gate, or "
+                "use environment.tier.",
             )

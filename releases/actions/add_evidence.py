@@ -1,4 +1,4 @@
-"""Add evidence: keep the raw bytes, read the facts, let open change requests be evaluated again."""
+"""Add evidence: store the file, parse its facts and re-evaluate open change requests."""
 
 from collections.abc import Sequence
 from datetime import datetime
@@ -42,107 +42,108 @@ def add_evidence(  # noqa: PLR0913 -- the fields of an upload
     upload: Upload = SINGLE_UPLOAD,
     by: User,
 ) -> Evidence:
-    """Keep a report and the facts read from it.
+    """Store a report and the facts parsed from it.
 
-    The bytes are hashed and read before the transaction: no row is locked while a large file is parsed.
-    They are stored before the row exists; a crash in between leaves a file that nothing points to.
+    The file is hashed and parsed before the transaction, so no row is locked while a large file is
+    read. It is stored before the row exists; a crash in between leaves an orphaned file.
 
     Args:
-        kind: found out where it is empty.
-        stream: seekable; read from its beginning.
-        others: further files of the same report.
-        name: the job or check it is the result of; without one the report's own name counts. It takes the
-            place of the earlier report of that name, unless that is of another tool or subject.
-        upload: which files came with it, and which reports it withdraws.
+        kind: detected from the content if empty.
+        stream: seekable; read from the start.
+        others: additional files of the same report.
+        name: the job or check that produced the report; defaults to the name in the report.
+            Replaces the earlier report of that name, unless that one has a different tool or
+            subject.
+        upload: the files sent in the same call, and the reports to withdraw.
 
     Raises:
-        NotPermitted: ``by`` may not add evidence here, or not excuse findings.
-        EvidenceRefused: unknown kind, too large, no report of that kind, about something else, or signed by
-            nobody whom the project trusts.
+        NotPermitted: ``by`` may not add evidence here, or may not upload VEX statements.
+        EvidenceRefused: unknown kind, too large, invalid, wrong subject, or untrusted signer.
     """
     project = about.artifact.project if isinstance(about, ArtifactVersion) else about.project
     require(Permission.ADD_EVIDENCE, by, project)
     if kind:
-        kind_sent_as(kind)  # refused before anything is read
+        kind_sent_as(kind)  # reject an unknown kind before reading the file
     _refuse_past(valid_until)
     name = _checked(name)
     files = [SentFile(stream, file_name), *others]
     _hash(stream)
     opened = open_reports(files, kind=kind, project=project, limit=settings.EVIDENCE_MAX_BYTES)
-    reader = opened.kind
-    if reader.excuses_others:
+    evidence_kind = opened.kind
+    if evidence_kind.excuses_others:
         require(Permission.EXCUSE_FINDINGS, by, project)
     evidence = Evidence(
         project=project,
         artifact_version=about if isinstance(about, ArtifactVersion) else None,
         release=about if isinstance(about, Release) else None,
-        kind=reader.kind,
+        kind=evidence_kind.kind,
         name=name,
         named_by=NamedBy.SENDER if name else "",
         file_name=file_name[-MAX_FILE_NAME:].replace("\x00", ""),
-        parser_version=reader.version,
-        signatures=[each.listed() for each in opened.signers],
+        parser_version=evidence_kind.version,
+        signatures=[signer.listed() for signer in opened.signers],
         valid_until=valid_until,
         added_by=by,
     )
     if others:
-        first = PurePosixPath(evidence.file_name).stem[:_LONGEST_STEM] or reader.kind
-        evidence.file_name = f"{first} and {len(others)} more.zip"
-    with kept_as_one(files) as (kept, evidence.files):
-        evidence.sha256, evidence.size = _hash(kept)
+        stem = PurePosixPath(evidence.file_name).stem[:_LONGEST_STEM] or evidence_kind.kind
+        evidence.file_name = f"{stem} and {len(others)} more.zip"
+    with kept_as_one(files) as (stored_file, evidence.files):
+        evidence.sha256, evidence.size = _hash(stored_file)
         parsed = _read(opened, about)
         evidence.is_kept = not parsed.holds_secrets
         if evidence.is_kept:
-            keep(kept, evidence.sha256)
+            keep(stored_file, evidence.sha256)
     identify_earlier(evidence)
     return _store(evidence, parsed, upload, by=by)
 
 
 @transaction.atomic(durable=True)
 def _store(evidence: Evidence, parsed: Parsed, upload: Upload, *, by: User) -> Evidence:
-    about = evidence.about
-    # Uploads to all labels of a digest take turns on its first label.
-    locked(labels_of(about).earliest("pk") if isinstance(about, ArtifactVersion) else about)
+    subject = evidence.about
+    # Uploads to any label of a digest are serialized by locking its first label.
+    locked(labels_of(subject).earliest("pk") if isinstance(subject, ArtifactVersion) else subject)
     require(Permission.ADD_EVIDENCE, by, evidence.project)
     if kind_named(evidence.kind).excuses_others:
         require(Permission.EXCUSE_FINDINGS, by, evidence.project)
     return enter_evidence(evidence, parsed, by=by, upload=upload)
 
 
-def _read(opened: Opened, about: ArtifactVersion | Release) -> Parsed:
-    """Return what the reports say, once it is known that they are about this and who signed them."""
+def _read(opened: Opened, subject: ArtifactVersion | Release) -> Parsed:
+    """Parse the reports after checking their subject, and add the signers' claims."""
     for digests in opened.about:
-        refuse_another(about, digests)
+        refuse_another(subject, digests)
     parsed = read_together(
         opened.files,
         opened.kind,
         limit=settings.EVIDENCE_MAX_BYTES,
-        check=lambda named: refuse_another(about, named),
+        check=lambda report_digests: refuse_another(subject, report_digests),
     )
-    return opened.kind.as_signed(parsed, [each.claims for each in opened.signers])
+    return opened.kind.as_signed(parsed, [signer.claims for signer in opened.signers])
 
 
 def _hash(stream: BinaryIO) -> tuple[str, int]:
     sha256, size = hash_of(stream)
     limit = settings.EVIDENCE_MAX_BYTES
     if size > limit:
-        said = f"The file has {size_in_words(size)}; evidence may have {size_in_words(limit)}."
-        raise EvidenceRefused.of("file", said)
+        message = (
+            f"The file is too large ({size_in_words(size)}). The limit for evidence is "
+            f"{size_in_words(limit)}."
+        )
+        raise EvidenceRefused.of("file", message)
     if size == 0:
-        raise EvidenceRefused.of("file", "The file is empty. An empty report is no evidence.")
+        raise EvidenceRefused.of("file", "The file is empty. Check that the job wrote its report.")
     return sha256, size
 
 
 def _refuse_past(valid_until: datetime | None) -> None:
     if valid_until is not None and valid_until <= timezone.now():
-        raise EvidenceRefused.of(
-            "valid_until", "Evidence that has run out already proves nothing now."
-        )
+        raise EvidenceRefused.of("valid_until", "The expiry time must be in the future.")
 
 
 def _checked(name: str) -> str:
-    """Return a name as it is kept; it stands in sentences and tables."""
+    """Normalize whitespace and check the length of a report name."""
     name = " ".join(name.replace("\x00", "").split())
     if len(name) > LONGEST_NAME:
-        raise EvidenceRefused.of("name", f"A name has at most {LONGEST_NAME} characters.")
+        raise EvidenceRefused.of("name", f"The name must have at most {LONGEST_NAME} characters.")
     return name

@@ -1,4 +1,4 @@
-"""Add a folder of mixed reports: each is taken for what it is, and none keeps another out."""
+"""Add a folder of mixed reports. Each file's kind is detected, and one invalid file blocks no other."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
@@ -20,17 +20,17 @@ from releases.parsers.kind import Kind
 from releases.several_files import SentFile
 
 _Check: TypeAlias = tuple[str, str]
-"""A kind of evidence, and the name that its reports have for themselves."""
+"""An evidence kind and the name found in the report."""
 _ANY: Final = ""
 
 
 @dataclass(frozen=True, slots=True)
 class Taken:
-    """What became of files that went the same way.
+    """The result for a group of files that were accepted or rejected together.
 
     Attributes:
-        evidence: the report that they are now; None where they were refused.
-        why_not: the sentence that says why.
+        evidence: the report created from the files; None if they were rejected.
+        why_not: the error message if they were rejected.
     """
 
     names: Sequence[str]
@@ -41,56 +41,58 @@ class Taken:
 def add_mixed_reports(
     about: ArtifactVersion | Release, files: Sequence[SentFile], *, by: User
 ) -> list[Taken]:
-    """Add every file that is a report; say what each was taken for, or why it was not taken.
+    """Add every valid report and return the result for each file.
 
-    Files of one check are one report, so that it can be replaced later by sending that check alone.
+    Files of one check become one report, so uploading that check again later replaces it.
 
     Raises:
         NotPermitted: ``by`` may not add evidence here.
     """
     project = about.artifact.project if isinstance(about, ArtifactVersion) else about.project
     require(Permission.ADD_EVIDENCE, by, project)
-    refused: dict[str, list[str]] = defaultdict(list)
+    rejected: dict[str, list[str]] = defaultdict(list)
     checks: dict[_Check, list[SentFile]] = defaultdict(list)
-    made_here = custom_kinds()
+    extra_kinds = custom_kinds()
     for file in files:
         try:
-            for check in _checks_in(file, project, made_here):
+            for check in _checks_in(file, project, extra_kinds):
                 checks[check].append(file)
-        except DomainError as refusal:
-            refused[refusal.sentence].append(file.name)
-    taken: list[Taken] = []
+        except DomainError as error:
+            rejected[error.sentence].append(file.name)
+    results: list[Taken] = []
     for (kind, _), (first, *others) in checks.items():
         try:
             evidence = add_evidence(
                 about, kind=kind, stream=first.stream, file_name=first.name, others=others, by=by
             )
-        except (DomainError, NotRecordable) as refusal:
-            refused[refusal.sentence] += [first.name, *(each.name for each in others)]
+        except (DomainError, NotRecordable) as error:
+            rejected[error.sentence] += [first.name, *(other.name for other in others)]
         else:
-            taken.append(Taken([first.name, *(each.name for each in others)], evidence))
-    taken.sort(
-        key=lambda each: each.evidence is not None and each.evidence.outcome == EvidenceOutcome.PASS
+            results.append(Taken([first.name, *(other.name for other in others)], evidence))
+    results.sort(
+        key=lambda result: (
+            result.evidence is not None and result.evidence.outcome == EvidenceOutcome.PASS
+        )
     )
-    return [*taken, *(Taken(names, why_not=sentence) for sentence, names in refused.items())]
+    return [*results, *(Taken(names, why_not=message) for message, names in rejected.items())]
 
 
-def _checks_in(file: SentFile, project: Project, made_here: Sequence[Kind]) -> Iterator[_Check]:
-    """Yield of which checks a file is the result; mostly one.
+def _checks_in(file: SentFile, project: Project, extra_kinds: Sequence[Kind]) -> Iterator[_Check]:
+    """Yield the checks that a file reports on; usually one.
 
     Raises:
-        DomainError: it is no report.
+        DomainError: the file is not a recognized report.
     """
     opened = open_reports(
-        [file], kind="", project=project, limit=settings.EVIDENCE_MAX_BYTES, made_here=made_here
+        [file], kind="", project=project, limit=settings.EVIDENCE_MAX_BYTES, made_here=extra_kinds
     )
     if opened.kind.comes_in_parts:
         yield opened.kind.kind, _ANY
         return
     parsed = []
-    for each in opened.files:
-        each.stream.seek(0)
-        parsed.append(opened.kind.parse(each.stream, limit=settings.EVIDENCE_MAX_BYTES))
+    for report in opened.files:
+        report.stream.seek(0)
+        parsed.append(opened.kind.parse(report.stream, limit=settings.EVIDENCE_MAX_BYTES))
     yield opened.kind.kind, parsed[0].name
-    for kind in dict.fromkeys(also for each in parsed for also in each.also):
+    for kind in dict.fromkeys(also for report in parsed for also in report.also):
         yield kind, parsed[0].name

@@ -1,4 +1,4 @@
-"""Approve a change request: one person's signature under one statement."""
+"""Approve a change request: one user's approval of one approval statement."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -19,25 +19,26 @@ from releases.states import ChangeRequestState
 
 
 def approve(number: int, *, statement_digest: str, comment: str = "", by: User) -> ChangeRequest:
-    """Sign yes.
+    """Record the user's approval.
 
-    A refusal is recorded too, in a transaction of its own.
+    A denied attempt is recorded too, in a separate transaction.
 
     Args:
-        statement_digest: the statement that the person saw.
+        statement_digest: the approval statement that the user reviewed.
 
     Raises:
-        NotPermitted: no role here allows signing.
-        SelfApproval: it is the person's own change.
-        NotAnApprover: no rule of the policy counts this person.
-        AlreadyDecided: the person, or someone who counts once with them, has approved this statement.
-        StaleStatement: something changed since the person looked; says what.
-        IllegalTransition: it does not await approval.
+        NotPermitted: the user has no role that may approve here.
+        SelfApproval: the user is involved in the change.
+        NotAnApprover: no approval rule includes the user.
+        AlreadyDecided: the user, or their delegate or principal, has already approved this
+            statement.
+        StaleStatement: the request changed since the user reviewed it.
+        IllegalTransition: the request is not awaiting approval.
     """
     try:
         return _approve(number, statement_digest=statement_digest, comment=comment, by=by)
-    except DomainError as refusal:
-        record_refusal(number, refusal, by=by)
+    except DomainError as error:
+        record_refusal(number, error, by=by)
         raise
 
 
@@ -76,37 +77,37 @@ def _approve(number: int, *, statement_digest: str, comment: str, by: User) -> C
         as_roles=f" as {', '.join(roles)}" if roles else "",
         meaning="approval",
     )
-    # Where the request still shows an earlier statement, what follows from that is found anew.
-    is_shown = statement.digest == evaluation.digest
-    signed = evaluation.signed_with(approval) if is_shown else None
-    settle(change_request, by=by, why="an approval was given", evaluation=signed)
+    # If the request still shows an earlier statement, it must be evaluated again.
+    is_current = statement.digest == evaluation.digest
+    updated = evaluation.signed_with(approval) if is_current else None
+    settle(change_request, by=by, why="an approval was added", evaluation=updated)
     return change_request
 
 
 def ensure_may_sign(change_request: ChangeRequest, evaluation: Evaluation, *, by: User) -> None:
-    """Refuse whoever the rules do not count, or whose own change this is."""
+    """Reject a user who matches no approval rule or is involved in the change."""
     if not by.is_person:
-        raise NotAnApprover("Only a person can sign; a service account cannot.")
+        raise NotAnApprover("Service accounts cannot approve change requests.")
     approvers = evaluation.approvers
     if approvers is None or evaluation.policy is None:
         raise IllegalTransition(
-            f"No policy is in force in {change_request.environment.name}: there is nothing to sign."
+            f"Cannot approve because {change_request.environment.name} has no active policy."
         )
     if by.pk in approvers.excluded:
         raise SelfApproval(
-            f"Nobody approves their own change: you {approvers.excluded[by.pk]}. "
-            "Somebody else who holds the role must sign."
+            f"You cannot approve your own change: you {approvers.excluded[by.pk]}. Another user "
+            "with the required role must approve it."
         )
-    if not any(by.pk in people for people in approvers.holders.values()):
+    if not any(by.pk in user_ids for user_ids in approvers.holders.values()):
         names = ", ".join(rule.title or rule.name for rule in evaluation.policy.approvals)
         raise NotAnApprover(
-            f"The policy asks for {names or 'nobody'}, and you hold none of these roles here."
+            f"You are not an approver for this change request. Required approvals: {names or 'none'}."
         )
 
 
 def _refuse_twice(change_request: ChangeRequest, *, by: User) -> None:
     if change_request.approvals.filter(person=by, voided_at=None).exists():
-        raise AlreadyDecided(f"You have already signed {change_request.label}; once is enough.")
+        raise AlreadyDecided(f"You have already approved {change_request.label}.")
 
 
 def _ensure_awaited(change_request: ChangeRequest) -> Statement:
@@ -115,5 +116,6 @@ def _ensure_awaited(change_request: ChangeRequest) -> Statement:
         return statement
     label = ChangeRequestState(change_request.state).label.lower()
     raise IllegalTransition(
-        f"{change_request.label} is {label}; only one that awaits approval can be approved."
+        f"Cannot approve {change_request.label} because it is {label}. Only requests awaiting "
+        "approval can be approved."
     )

@@ -1,4 +1,4 @@
-"""Bar what was found to be bad: nobody puts it anywhere until the bar is lifted."""
+"""Quarantine a release or artifact version so that it cannot be deployed."""
 
 from django.db import transaction
 
@@ -18,49 +18,55 @@ from releases.models import Release
 def bar(
     thing: Release | ArtifactVersion, *, reason: str, everywhere: bool = False, by: User
 ) -> Bar:
-    """Bar the content of a release or a version, whatever it is called elsewhere.
+    """Quarantine content by digest, whatever name or label it has.
 
-    Change requests that would put it somewhere stop, also one that is being carried out: what ran before is
-    put back.
+    Open change requests that contain it are blocked. A deployment in progress is stopped and rolled
+    back.
 
     Args:
-        everywhere: in all projects, not only in its own.
+        everywhere: quarantine it in all projects, not only its own.
 
     Raises:
-        NotPermitted: without ``bar_content`` in its project, or ``bar_everywhere`` in the portal.
-        InvalidInput: there is no reason.
-        AlreadyBarred: it is barred there already.
+        NotPermitted: without ``bar_content`` in its project, or the global ``bar_everywhere``.
+        InvalidInput: the reason is missing.
+        AlreadyBarred: the content is already quarantined there.
     """
     project = locked(_project_of(thing))
     require(Permission.BAR_CONTENT, by, project)
     if everywhere:
         require_portal(PortalPermission.BAR_EVERYWHERE, by)
-    made = Bar(
+    quarantine = Bar(
         kind=BarredKind.RELEASE if isinstance(thing, Release) else BarredKind.VERSION,
         digest=thing.content_digest if isinstance(thing, Release) else thing.digest,
         label=f"release {thing.version}" if isinstance(thing, Release) else str(thing),
         project=project,
         everywhere=everywhere,
-        reason=check_reason(reason, ask="Say what is wrong with it: whoever is stopped reads it."),
+        reason=check_reason(
+            reason, ask="Enter a reason. It is shown to everyone whose change is blocked."
+        ),
         barred_by=by,
     )
-    same = Bar.objects.standing().filter(digest=made.digest, project=project, everywhere=everywhere)
-    if found := same.first():
-        raise AlreadyBarred(f"{made.label.capitalize()} is barred already: {found.reason}")
-    made.save(force_insert=True)
+    duplicates = Bar.objects.standing().filter(
+        digest=quarantine.digest, project=project, everywhere=everywhere
+    )
+    if existing := duplicates.first():
+        raise AlreadyBarred(
+            f"{quarantine.label.capitalize()} is already quarantined: {existing.reason}"
+        )
+    quarantine.save(force_insert=True)
     record(
         ReleaseEvent.BARRED,
-        subject=made,
+        subject=quarantine,
         by=by,
-        private={"reason": made.reason},
-        kind=made.kind,
-        digest=made.digest,
+        private={"reason": quarantine.reason},
+        kind=quarantine.kind,
+        digest=quarantine.digest,
         everywhere=everywhere,
         where=" in every project" if everywhere else "",
     )
-    mark_for_evaluation(containing(made.digest))
-    return made
+    mark_for_evaluation(containing(quarantine.digest))
+    return quarantine
 
 
-def _project_of(thing: Release | ArtifactVersion) -> Project:
-    return thing.project if isinstance(thing, Release) else thing.artifact.project
+def _project_of(content: Release | ArtifactVersion) -> Project:
+    return content.project if isinstance(content, Release) else content.artifact.project

@@ -1,4 +1,4 @@
-"""Change a freeze or a change window."""
+"""Edit a freeze or a change window."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -18,29 +18,29 @@ from releases.models import Period
 
 
 @transaction.atomic(durable=True)
-def change_period(period: Period, *, by: User, **wanted: Any) -> Period:
-    """Change what is named, as ``set_period`` takes it; what is not named stays.
+def change_period(period: Period, *, by: User, **fields: Any) -> Period:
+    """Update the given fields, which are the same as for ``create_period``.
 
     Raises:
-        NotPermitted: without what it takes to set it, where it holds and where it is to hold.
-        InvalidInput: a field does not fit.
-        PeriodLifted: it was lifted.
+        NotPermitted: the user may not manage the calendar for both the old and the new scope.
+        InvalidInput: a field is invalid.
+        PeriodLifted: the freeze or change window was removed.
     """
     write_calendar()
     period = locked(period)
     require_scope(period.project_ids, by)
-    if "projects" in wanted:
-        require_scope([each.pk for each in wanted["projects"]], by)
+    if "projects" in fields:
+        require_scope([project.pk for project in fields["projects"]], by)
     if period.lifted_at is not None:
-        raise PeriodLifted(f"The {period} was lifted. Set a new one.")
-    edit_period(period, wanted, by=by)
+        raise PeriodLifted(f"Cannot edit the {period} because it was removed. Create a new one.")
+    edit_period(period, fields, by=by)
     return period
 
 
-def edit_period(period: Period, wanted: Mapping[str, Any], *, by: User) -> bool:
+def edit_period(period: Period, fields: Mapping[str, Any], *, by: User) -> bool:
     """Apply the edit and return whether anything changed. The caller has locked and authorized."""
-    before, concerned, reason = facts_of(period), period.concerned, period.reason
-    fill_in(period, wanted)
+    before, affected, reason = facts_of(period), period.concerned, period.reason
+    fill_in(period, fields)
     after = facts_of(period)
     changed = {name: [before[name], after[name]] for name in after if before[name] != after[name]}
     if not changed and reason == period.reason:
@@ -51,10 +51,10 @@ def edit_period(period: Period, wanted: Mapping[str, Any], *, by: User) -> bool:
         subject=period,
         by=by,
         private={"reason": period.reason} if reason != period.reason else None,
-        what=_in_words(changed) or "why it is there",
+        what=_in_words(changed) or "the reason",
         changed=changed,
     )
-    mark_for_evaluation(concerned | period.concerned if concerned and period.concerned else Q())
+    mark_for_evaluation(affected | period.concerned if affected and period.concerned else Q())
     return True
 
 

@@ -1,4 +1,4 @@
-"""Say something on a change request, ask somebody, or say what has to change before one signs."""
+"""Add a comment, a question or a request for changes to a change request."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -31,52 +31,53 @@ def comment(
     answers: int | None = None,
     by: User,
 ) -> Comment:
-    """Say it. It stands on the timeline and in the log, and binds nobody.
+    """Add a comment to the timeline and the audit log. Comments never block a request.
 
     Args:
-        person, role: whom a question is for.
-        answers: id of an earlier comment. A question is settled by an answer of whom it is for, or of who
-            asked it; changes that were asked for, by who asked for them.
+        person, role: the recipient of a question.
+        answers: ID of the comment being answered. A question is resolved by a reply from its
+            recipient or its author; a request for changes only by its author.
 
     Raises:
-        NotPermitted: the project may not be seen, or changes are asked for by who may not sign there.
-        InvalidInput: no text, nobody or too many to ask, somebody who cannot see it, no such comment.
-        WrongMoment: changes are asked for after it has begun or ended.
+        NotPermitted: the user cannot view the project, or requests changes without being an
+            approver.
+        InvalidInput: no text, an invalid recipient, or an unknown comment.
+        WrongMoment: changes are requested on a closed change request.
     """
     change_request = lock_change_request(number)
     require(Permission.VIEW_PROJECT, by, change_request.project)
-    said = check_text("text", text, longest=4000).strip()
-    if not said:
-        raise InvalidInput.of("text", "Say something.")
+    body = check_text("text", text, longest=4000).strip()
+    if not body:
+        raise InvalidInput.of("text", "Enter a comment.")
     if kind not in CommentKind.values:
-        raise InvalidInput.of("kind", f"Use one of {', '.join(CommentKind.values)}.")
+        raise InvalidInput.of("kind", f"The kind must be one of: {', '.join(CommentKind.values)}.")
     _check_asked(change_request, kind, person, role)
     if kind == CommentKind.CHANGES_ASKED:
         require(Permission.APPROVE_CHANGE, by, change_request.environment)
         if change_request.is_final:
-            raise WrongMoment(f"{change_request.label} has ended: nothing in it changes any more.")
-    before = _answered(change_request, answers)
-    made = Comment.objects.create(
+            raise WrongMoment(f"Cannot request changes because {change_request.label} is closed.")
+    parent = _answered(change_request, answers)
+    new_comment = Comment.objects.create(
         change_request=change_request,
         kind=kind,
-        text=said,
+        text=body,
         written_by=by,
         person=person,
         role=role,
-        answers=before,
+        answers=parent,
     )
-    whom = {"whom": name_of(person)} if person else {}
+    recipient = {"whom": name_of(person)} if person else {}
     record(
         _EVENTS[CommentKind(kind)],
         subject=change_request,
         by=by,
-        private={"text": said, **whom},
-        comment=made.pk,
-        **({"whom": f"everybody with the role {role.title}"} if role else {}),
+        private={"text": body, **recipient},
+        comment=new_comment.pk,
+        **({"whom": f"everyone with the role {role.title}"} if role else {}),
     )
-    if before is not None and before.waits and _settles(before, by):
-        Comment.objects.filter(pk=before.pk).update(settled_at=timezone.now())
-    return made
+    if parent is not None and parent.waits and _settles(parent, by):
+        Comment.objects.filter(pk=parent.pk).update(settled_at=timezone.now())
+    return new_comment
 
 
 def _check_asked(
@@ -84,34 +85,36 @@ def _check_asked(
 ) -> None:
     if kind != CommentKind.QUESTION:
         if person or role:
-            raise InvalidInput.of("kind", "Only a question is for somebody.")
+            raise InvalidInput.of("kind", "Only a question can have a recipient.")
         return
     if (person is None) == (role is None):
-        raise InvalidInput.of("person", "Ask one person, or everybody with a role.")
+        raise InvalidInput.of("person", "Select either one user or one role as the recipient.")
     if person and not allowed(person, Permission.VIEW_PROJECT, change_request.project):
         name = person.username
-        raise InvalidInput.of("person", f"{name} cannot see this project, and would never read it.")
+        raise InvalidInput.of(
+            "person", f"{name} has no access to this project. Select another user."
+        )
 
 
 def _answered(change_request: ChangeRequest, answers: int | None) -> Comment | None:
     if answers is None:
         return None
-    found = Comment.objects.filter(change_request=change_request, pk=answers).first()
-    if found is None:
+    parent = Comment.objects.filter(change_request=change_request, pk=answers).first()
+    if parent is None:
         raise InvalidInput.of(
-            "answers", f"There is no comment {answers} on {change_request.label}."
+            "answers", f"Comment {answers} does not exist on {change_request.label}."
         )
-    return found
+    return parent
 
 
-def _settles(before: Comment, by: User) -> bool:
-    if by.pk == before.written_by_id:
+def _settles(parent: Comment, by: User) -> bool:
+    if by.pk == parent.written_by_id:
         return True
-    if before.kind == CommentKind.CHANGES_ASKED:
+    if parent.kind == CommentKind.CHANGES_ASKED:
         return False
-    if before.person_id is not None:
-        return by.pk == before.person_id
+    if parent.person_id is not None:
+        return by.pk == parent.person_id
     memberships = Membership.objects.live().filter(
-        project=before.change_request.project_id, role=before.role_id
+        project=parent.change_request.project_id, role=parent.role_id
     )
     return memberships.filter(user=by).exists() or memberships.filter(team__members=by).exists()

@@ -1,4 +1,4 @@
-"""Create a policy: a name under which versions are written."""
+"""Create a policy, the named container for policy versions."""
 
 from django.db import transaction
 
@@ -12,17 +12,17 @@ from releases.models import Policy
 
 @transaction.atomic(durable=True)
 def create_policy(*, name: str, title: str = "", by: User) -> Policy:
-    """Create an empty line of policy versions.
+    """Create a policy without versions.
 
     Raises:
         NotPermitted: ``by`` may not edit policies.
-        InvalidInput: the name is no slug.
+        InvalidInput: the name is not a slug.
         AlreadyExists: the name is taken.
     """
     require_portal(PortalPermission.EDIT_POLICIES, by)
     policy = Policy(name=name, title=title or name, created_by=by)
     check_fields(policy, "name", "title")
-    with refusing_duplicates("name", f"There is a policy {name}."):
+    with refusing_duplicates("name", f"A policy named {name} already exists."):
         policy.save(force_insert=True)
     record(ReleaseEvent.POLICY_CREATED, subject=policy, by=by)
     return policy

@@ -1,4 +1,4 @@
-"""End a waiver before its time: the gate closes again at once."""
+"""Revoke a waiver before it expires. The gate blocks again immediately."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -17,25 +17,25 @@ from releases.models import Waiver
 
 @transaction.atomic(durable=True)
 def end_waiver(waiver: Waiver, *, reason: str, by: User) -> Waiver:
-    """End it. What has begun under it is not stopped.
+    """Revoke the waiver. Deployments that have already started continue.
 
     Raises:
-        NotPermitted: without ``waive_gate`` there.
-        InvalidInput: there is no reason.
-        WrongMoment: it has ended before.
+        NotPermitted: without ``waive_gate`` in the environment.
+        InvalidInput: the reason is missing.
+        WrongMoment: the waiver has already ended.
     """
     waiver = locked(waiver)
     require(Permission.WAIVE_GATE, by, waiver.environment)
-    why = check_reason(reason, ask="Say why it is not accepted any longer.")
+    clean_reason = check_reason(reason, ask="Enter a reason for revoking the waiver.")
     if not waiver.is_standing:
-        raise WrongMoment("This waiver has ended before.")
-    waiver.ended_at, waiver.ended_by, waiver.why_ended = timezone.now(), by, why
+        raise WrongMoment("This waiver has already expired or been revoked.")
+    waiver.ended_at, waiver.ended_by, waiver.why_ended = timezone.now(), by, clean_reason
     waiver.save(update_fields=["ended_at", "ended_by", "why_ended"])
     record(
         ReleaseEvent.WAIVER_ENDED,
         subject=waiver.change_request,
         by=by,
-        private={"reason": why},
+        private={"reason": clean_reason},
         waiver=waiver.pk,
         gate=waiver.gate,
     )

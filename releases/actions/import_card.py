@@ -1,4 +1,4 @@
-"""Take a model card over from a document of another tool."""
+"""Import a model card from another tool's document."""
 
 from dataclasses import dataclass, field
 from typing import Any, BinaryIO
@@ -31,7 +31,7 @@ KIND = "model_card"
 
 @dataclass
 class Merged:
-    """The card with the document in it."""
+    """The result of merging an imported document into a model card."""
 
     content: Content
     owner: User | None = None
@@ -42,7 +42,7 @@ class Merged:
 
     @property
     def report(self) -> dict[str, list[str]]:
-        """What became of each field that the document has."""
+        """The imported, replaced and unchanged fields, by title."""
         return {"taken": self.taken, "replaced": self.replaced, "kept": self.kept}
 
 
@@ -54,25 +54,28 @@ def import_card(
     replace: bool = False,
     by: User,
 ) -> CardRevision:
-    """Save a revision with what the document says; its bytes are kept as evidence.
+    """Save a revision with the document's content, and store the file as evidence.
 
-    Fields that have something else already stay as they are, and the revision says which; ``replace`` takes
-    the document's words for them instead. What a card has no field for is listed in ``left_out``.
+    Fields that already have a different value are kept and listed in the revision, unless
+    ``replace`` is set. Content without a matching card field is listed in ``left_out``.
 
     Args:
-        stream: seekable; read from its beginning.
+        stream: seekable; read from the start.
 
     Raises:
         NotPermitted: without ``edit_model_card``.
-        EvidenceRejected: no document of a known format.
-        InvalidInput: nothing in it is new.
+        EvidenceRejected: the format is not supported.
+        InvalidInput: the document contains nothing new.
     """
     require(Permission.EDIT_MODEL_CARD, by, version.artifact.project)
     sha256, size = hash_of(stream)
     if size > min(LARGEST, settings.EVIDENCE_MAX_BYTES):
-        said = f"The file has {size_in_words(size)}; a card may have {size_in_words(LARGEST)}."
-        raise EvidenceRefused.of("file", said)
-    found = read_card(stream, digest=version.digest)
+        message = (
+            f"The file is too large ({size_in_words(size)}). The limit for a model card is "
+            f"{size_in_words(LARGEST)}."
+        )
+        raise EvidenceRefused.of("file", message)
+    document = read_card(stream, digest=version.digest)
     keep(stream, sha256)
     evidence = Evidence(
         project=version.artifact.project,
@@ -84,7 +87,7 @@ def import_card(
         parser_version=VERSION,
         added_by=by,
     )
-    return _save(version, found, evidence, replace=replace, by=by)
+    return _save(version, document, evidence, replace=replace, by=by)
 
 
 @transaction.atomic(durable=True)
@@ -106,7 +109,7 @@ def _save(
         source=CardSource(found.kind),
         evidence=evidence,
         taken=merged.report,
-        left_out=[{"path": each.path, "why": each.why} for each in found.left],
+        left_out=[{"path": skipped.path, "why": skipped.why} for skipped in found.left],
     )
     check_draft(draft, version)
     enter_evidence(evidence, _parsed(found, merged), by=by)
@@ -114,67 +117,78 @@ def _save(
 
 
 def _merged(
-    card: ModelCard | None, version: ArtifactVersion, found: Found, *, replace: bool
+    card: ModelCard | None, version: ArtifactVersion, document: Found, *, replace: bool
 ) -> Merged:
-    before = standing(card)
-    merged = Merged(dict(before.content) if before else {})
-    if before is not None:
-        merged.owner, merged.risk_tier = before.owner, before.risk_tier
-    for name, value in found.content.items():
+    current = standing(card)
+    merged = Merged(dict(current.content) if current else {})
+    if current is not None:
+        merged.owner, merged.risk_tier = current.owner, current.risk_tier
+    for name, value in document.content.items():
         if _settle(merged, BY_NAME[name].title, merged.content.get(name), value, replace=replace):
             merged.content[name] = value
-    _take_tier(merged, found, replace=replace)
-    _take_owner(merged, version, found, replace=replace)
+    _take_tier(merged, document, replace=replace)
+    _take_owner(merged, version, document, replace=replace)
     return merged
 
 
-def _settle(merged: Merged, title: str, present: Any, offered: Any, *, replace: bool) -> bool:
-    """Note what becomes of a field, and return whether it changes."""
-    if present == offered:
+def _settle(merged: Merged, title: str, current: Any, imported: Any, *, replace: bool) -> bool:
+    """Record whether a field is imported, replaced or kept, and return whether it changes."""
+    if current == imported:
         return False
-    where = merged.taken if not present else merged.replaced if replace else merged.kept
-    where.append(title)
-    return where is not merged.kept
+    bucket = merged.taken if not current else merged.replaced if replace else merged.kept
+    bucket.append(title)
+    return bucket is not merged.kept
 
 
-def _take_tier(merged: Merged, found: Found, *, replace: bool) -> None:
-    if not found.risk_tier:
+def _take_tier(merged: Merged, document: Found, *, replace: bool) -> None:
+    if not document.risk_tier:
         return
-    if found.risk_tier not in RiskTier.values:
-        found.leave("risk tier", f"{found.risk_tier[:40]!r} is no tier of ours.")
-    elif _settle(merged, TIER, merged.risk_tier, found.risk_tier, replace=replace):
-        merged.risk_tier = found.risk_tier
+    if document.risk_tier not in RiskTier.values:
+        document.leave("risk tier", f"{document.risk_tier[:40]!r} is not a valid risk tier.")
+    elif _settle(merged, TIER, merged.risk_tier, document.risk_tier, replace=replace):
+        merged.risk_tier = document.risk_tier
 
 
-def _take_owner(merged: Merged, version: ArtifactVersion, found: Found, *, replace: bool) -> None:
-    if not found.owner:
+def _take_owner(
+    merged: Merged, version: ArtifactVersion, document: Found, *, replace: bool
+) -> None:
+    if not document.owner:
         return
-    account = User.objects.filter(username=found.owner).first()
+    account = User.objects.filter(username=document.owner).first()
     if account is None or not may_own(account, version):
-        found.leave("owner", "Nobody with a role in this project goes by that name.")
+        document.leave("owner", "No project member has this username.")
     elif _settle(merged, OWNER, merged.owner, account, replace=replace):
         merged.owner = account
 
 
-def _refuse_nothing_new(merged: Merged, found: Found) -> None:
+def _refuse_nothing_new(merged: Merged, document: Found) -> None:
     if merged.taken or merged.replaced:
         return
     if merged.kept:
         raise InvalidInput.of(
             "file",
-            f"Nothing was taken: the card has its own words for {', '.join(merged.kept)}. Choose to replace "
-            "them, or leave them as they are.",
+            "Nothing was imported because the card already has other values for "
+            f"{', '.join(merged.kept)}. Select the option to replace existing values.",
         )
-    raise InvalidInput.of("file", f"The card says everything already that this {found.title} says.")
+    raise InvalidInput.of(
+        "file",
+        f"Nothing was imported because the card already contains everything in this {document.title}.",
+    )
 
 
-def _parsed(found: Found, merged: Merged) -> Parsed:
+def _parsed(document: Found, merged: Merged) -> Parsed:
     count = len(merged.taken) + len(merged.replaced)
     fields = "1 field" if count == 1 else f"{count} fields"
-    left = len(found.left)
-    places = "nothing" if not left else "1 place" if left == 1 else f"{left} places"
-    summary = f"{found.title}: {fields} taken over, {places} left out."
+    skipped_count = len(document.left)
+    skipped_items = (
+        "nothing"
+        if not skipped_count
+        else "1 item"
+        if skipped_count == 1
+        else f"{skipped_count} items"
+    )
+    summary = f"{document.title}: {fields} imported, {skipped_items} skipped."
     if merged.kept:
-        summary += f" {len(merged.kept)} stayed as they were."
-    facts: dict[str, Json] = {"format": found.kind, **merged.report, "left_out": left}
+        summary += f" {len(merged.kept)} kept unchanged."
+    facts: dict[str, Json] = {"format": document.kind, **merged.report, "left_out": skipped_count}
     return Parsed(EvidenceOutcome.PASS, facts, summary)

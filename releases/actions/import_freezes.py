@@ -26,7 +26,7 @@ from releases.models import Period, PeriodKind
 
 @dataclass(frozen=True)
 class ImportResult:
-    """What an import did; ``removed`` are freezes whose events were cancelled or have fewer dates now."""
+    """The result of an import. ``removed`` are freezes whose events were canceled or lost dates."""
 
     created: list[Period] = field(default_factory=list)
     updated: list[Period] = field(default_factory=list)
@@ -86,7 +86,7 @@ def _imported_before(scope: Mapping[str, Any]) -> list[Period]:
 
 
 def _match(events: Sequence[ImportedEvent], periods: Sequence[Period]) -> dict[str, list[Period]]:
-    """Group the freezes by UID. One that was imported without its UID is recognised by name and start."""
+    """Group the freezes by UID. A freeze imported without its UID is matched by name and start."""
     uids = {
         (freeze["name"], freeze["starts_at"]): event.uid
         for event in events

@@ -1,4 +1,4 @@
-"""Lift a bar: what was barred may be asked for again."""
+"""Remove a quarantine so that the content can be deployed again."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -17,23 +17,29 @@ from releases.marking import mark_for_evaluation
 
 @transaction.atomic(durable=True)
 def lift_bar(bar: Bar, *, reason: str, by: User) -> Bar:
-    """Lift it. Signatures from before count no more: whoever signs must know that it was barred.
+    """Remove the quarantine. Earlier approvals are invalidated, because approvers must know about it.
 
     Raises:
-        NotPermitted: without what it takes to bar there.
-        InvalidInput: there is no reason.
-        BarLifted: it was lifted before.
+        NotPermitted: the user may not quarantine content in this scope.
+        InvalidInput: the reason is missing.
+        BarLifted: the quarantine was already removed.
     """
     bar = locked(bar)
     require(Permission.BAR_CONTENT, by, bar.project)
     if bar.everywhere:
         require_portal(PortalPermission.BAR_EVERYWHERE, by)
-    why = check_reason(reason, ask="Say why it may be used again.")
+    clean_reason = check_reason(reason, ask="Enter a reason for removing the quarantine.")
     if bar.lifted_at is not None:
-        raise BarLifted(f"The {bar} was lifted before.")
-    bar.lifted_at, bar.lifted_by, bar.why_lifted = timezone.now(), by, why
+        raise BarLifted(f"The {bar} was already removed.")
+    bar.lifted_at, bar.lifted_by, bar.why_lifted = timezone.now(), by, clean_reason
     bar.save(update_fields=["lifted_at", "lifted_by", "why_lifted"])
-    record(ReleaseEvent.BAR_LIFTED, subject=bar, by=by, private={"reason": why}, digest=bar.digest)
+    record(
+        ReleaseEvent.BAR_LIFTED,
+        subject=bar,
+        by=by,
+        private={"reason": clean_reason},
+        digest=bar.digest,
+    )
     mark_for_evaluation(containing(bar.digest))
     try_again(bar.digest)
     return bar

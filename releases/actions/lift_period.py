@@ -1,4 +1,4 @@
-"""Lift a freeze or a change window: what waited for it goes on."""
+"""Remove a freeze or a change window. Change requests waiting for it continue."""
 
 from functools import reduce
 from operator import or_
@@ -20,29 +20,29 @@ from releases.models import Period
 
 @transaction.atomic(durable=True)
 def lift_period(period: Period, *, reason: str, together: bool = False, by: User) -> Period:
-    """Lift it, for good: also all the times that were still to come.
+    """Remove the freeze or change window, including all future occurrences.
 
     Args:
-        together: with the others that came from the same calendar at once; all of them, or none.
+        together: also remove the others from the same import; either all are removed or none.
 
     Raises:
-        NotPermitted: without what it takes to set it.
-        InvalidInput: there is no reason.
-        PeriodLifted: it was lifted before.
+        NotPermitted: the user may not manage the calendar in its scope.
+        InvalidInput: the reason is missing.
+        PeriodLifted: it was already removed.
     """
     write_calendar()
     period = locked(period)
     others = Period.objects.taken_beside(period).order_by("pk") if together else ()
-    every = [period, *others]
-    for each in every:
-        require_scope(each.project_ids, by)
-    why = check_reason(reason, ask="Say why it is not needed any more.")
+    periods = [period, *others]
+    for removed in periods:
+        require_scope(removed.project_ids, by)
+    clean_reason = check_reason(reason, ask="Enter a reason for the removal.")
     if period.lifted_at is not None:
-        raise PeriodLifted(f"The {period} was lifted before.")
+        raise PeriodLifted(f"The {period} was already removed.")
     now = timezone.now()
-    for each in every:
-        each.lifted_at, each.lifted_by, each.why_lifted = now, by, why
-        each.save(update_fields=["lifted_at", "lifted_by", "why_lifted"])
-        record(ReleaseEvent.PERIOD_LIFTED, subject=each, by=by, private={"reason": why})
-    mark_for_evaluation(reduce(or_, {each.concerned for each in every}))
+    for removed in periods:
+        removed.lifted_at, removed.lifted_by, removed.why_lifted = now, by, clean_reason
+        removed.save(update_fields=["lifted_at", "lifted_by", "why_lifted"])
+        record(ReleaseEvent.PERIOD_LIFTED, subject=removed, by=by, private={"reason": clean_reason})
+    mark_for_evaluation(reduce(or_, {removed.concerned for removed in periods}))
     return period

@@ -1,4 +1,4 @@
-"""Hold an environment: nobody else's change begins there."""
+"""Lock an environment so that no other user's deployment starts there."""
 
 from datetime import datetime
 
@@ -22,41 +22,46 @@ from releases.models import Lock
 def lock_environment(
     environment: Environment, *, reason: str, until: datetime | None = None, by: User
 ) -> Lock:
-    """Lock it, until then or until somebody unlocks it. What has begun there is finished.
+    """Lock the environment until ``until`` or until it is unlocked. A deployment in progress finishes.
 
     Raises:
         NotPermitted: without ``deploy_to_environment``.
-        InvalidInput: there is no reason, or the end has passed.
-        AlreadyLocked: somebody holds it.
+        InvalidInput: the reason is missing, or the end is in the past.
+        AlreadyLocked: the environment is already locked.
     """
-    environment = locked(environment)  # a claim locks this row as well: one of the two is first
+    environment = locked(
+        environment
+    )  # starting a deployment locks this row too, so the two are serialized
     require(Permission.DEPLOY, by, environment)
-    why = check_reason(reason, ask="Say why: whoever wants to deploy there reads it.")
+    clean_reason = check_reason(
+        reason,
+        ask="Enter a reason. It is shown to everyone who tries to deploy to this environment.",
+    )
     now = timezone.now()
     if until is not None and until <= now:
-        raise InvalidInput.of("until", "This time has passed.")
+        raise InvalidInput.of("until", "The end time must be in the future.")
     _make_room(environment, now)
-    made = Lock.objects.create(
-        environment=environment, reason=why, until=until, locked_by=by, locked_at=now
+    lock = Lock.objects.create(
+        environment=environment, reason=clean_reason, until=until, locked_by=by, locked_at=now
     )
     record(
         ReleaseEvent.LOCKED,
         subject=environment,
         by=by,
-        private={"reason": why},
+        private={"reason": clean_reason},
         until=f" until {until:%Y-%m-%d %H:%M} UTC" if until else "",
-        lock=made.pk,
+        lock=lock.pk,
     )
     mark_for_evaluation(Q(environment=environment))
-    return made
+    return lock
 
 
 def _make_room(environment: Environment, now: datetime) -> None:
-    """Close a lock whose time has run out; refuse while one holds."""
-    before = Lock.objects.filter(environment=environment, unlocked_at=None).first()
-    if before is None:
+    """Close an expired lock; raise if a lock is still active."""
+    existing = Lock.objects.filter(environment=environment, unlocked_at=None).first()
+    if existing is None:
         return
-    if before.until is None or before.until > now:
-        raise AlreadyLocked(f"{environment} is locked already: {before.reason}")
-    before.unlocked_at = before.until
-    before.save(update_fields=["unlocked_at"])
+    if existing.until is None or existing.until > now:
+        raise AlreadyLocked(f"{environment} is already locked: {existing.reason}")
+    existing.unlocked_at = existing.until
+    existing.save(update_fields=["unlocked_at"])

@@ -1,4 +1,4 @@
-"""A personal address for calendar programs; and to revoke it."""
+"""Create and revoke a user's personal calendar feed URL."""
 
 import secrets
 
@@ -15,35 +15,35 @@ from releases.models import CalendarAddress
 
 @transaction.atomic(durable=True)
 def make_calendar_address(*, by: User) -> str:
-    """Return the secret of a new address of one's own, which nobody will see again. The old one ends."""
-    person = locked(by)
-    _end(person)
+    """Replace the user's feed URL and return its secret, which is shown only once."""
+    user = locked(by)
+    _end(user)
     secret = secrets.token_urlsafe(32)
-    CalendarAddress.objects.create(person=person, digest=digest_of(secret))
-    record(ReleaseEvent.CALENDAR_ADDRESS_MADE, subject=person, by=by)
+    CalendarAddress.objects.create(person=user, digest=digest_of(secret))
+    record(ReleaseEvent.CALENDAR_ADDRESS_MADE, subject=user, by=by)
     return secret
 
 
 @transaction.atomic(durable=True)
 def revoke_calendar_address(*, by: User) -> bool:
-    """Revoke one's own address; return whether there was one."""
-    person = locked(by)
-    if not _end(person):
+    """Revoke the user's feed URL and return whether there was one."""
+    user = locked(by)
+    if not _end(user):
         return False
-    record(ReleaseEvent.CALENDAR_ADDRESS_REVOKED, subject=person, by=by)
+    record(ReleaseEvent.CALENDAR_ADDRESS_REVOKED, subject=user, by=by)
     return True
 
 
 def reader_at(secret: str) -> User | None:
-    """Return whose address it is; None if nobody's, or if the account is closed."""
-    found = CalendarAddress.objects.filter(
+    """Return the active user who owns the feed secret, or None."""
+    feeds = CalendarAddress.objects.filter(
         digest=digest_of(secret), revoked_at=None, person__is_active=True
     )
-    address = found.select_related("person").first()
-    return address.person if address else None
+    feed = feeds.select_related("person").first()
+    return feed.person if feed else None
 
 
-def _end(person: User) -> int:
-    return CalendarAddress.objects.filter(person=person, revoked_at=None).update(
+def _end(user: User) -> int:
+    return CalendarAddress.objects.filter(person=user, revoked_at=None).update(
         revoked_at=timezone.now()
     )

@@ -1,4 +1,4 @@
-"""Let exactly one change request through what the calendar holds against it now."""
+"""Override the freezes, change windows and lock that currently block one change request."""
 
 from collections.abc import Collection
 
@@ -27,9 +27,9 @@ from releases.states import CHECKED_AGAIN
 def override(
     number: int, *, reason: str, reviewed: Collection[str] | None = None, by: User
 ) -> ChangeRequest:
-    """Let it through the freezes, the closed windows and the lock of this moment, until each ends.
+    """Override the restrictions that are active now, until each of them ends.
 
-    What begins later holds it again. Gates and signatures are asked as ever.
+    Restrictions that start later still block the request. Gates and approvals still apply.
 
     Args:
         reviewed: the restrictions that the user was shown, as in ``ChangeRequest.held_by``.
@@ -37,49 +37,55 @@ def override(
     Raises:
         SelfApproval: the environment is protected and the user is involved in the change.
         StaleStatement: a restriction applies that is not among ``reviewed``.
-        NotPermitted: without ``manage_calendar`` in the project, and in every other one that is held by the
-            same freeze or change window.
-        InvalidInput: there is no reason.
-        NothingHolds: the calendar has nothing against it.
+        NotPermitted: without ``manage_calendar`` in every project that the freeze or change window
+            covers.
+        InvalidInput: the reason is missing.
+        NothingHolds: no restriction blocks the request.
     """
     change_request = lock_change_request(number)
     require(Permission.MANAGE_CALENDAR, by, change_request.project)
-    why = check_reason(reason, ask="Say why it cannot wait: everybody who signed reads it.")
+    clean_reason = check_reason(
+        reason, ask="Enter why the change cannot wait. The reason is shown to all approvers."
+    )
     now = timezone.now()
     calendar = calendar_for(change_request, at=now)
-    holding = [] if change_request.is_final else calendar.holding(now)
-    if not holding:
-        raise NothingHolds(f"No freeze, change window or lock holds {change_request.label} now.")
-    if wider := set_by(by).why_not_through(calendar, holding):
-        raise NotPermitted(wider)
+    restrictions = [] if change_request.is_final else calendar.holding(now)
+    if not restrictions:
+        raise NothingHolds(
+            f"There is nothing to override: no freeze, change window or lock blocks {change_request.label}."
+        )
+    if scope_error := set_by(by).why_not_through(calendar, restrictions):
+        raise NotPermitted(scope_error)
     if own_change := why_not_own_override(change_request, by):
         raise SelfApproval(own_change)
     if reviewed is not None:
         current = (hold.sentence for hold in of_calendar(calendar, now))
-        if unseen := [sentence for sentence in current if sentence not in reviewed]:
+        if unseen := [message for message in current if message not in reviewed]:
             raise StaleStatement(
                 f"The restrictions changed since you reviewed them. {' '.join(unseen)} "
                 "Review this, then override again."
             )
     holds = [
         {
-            "what": each.what,
-            "id": each.pk,
-            "until": each.until.isoformat() if each.until else None,
+            "what": restriction.what,
+            "id": restriction.pk,
+            "until": restriction.until.isoformat() if restriction.until else None,
         }
-        for each in holding
+        for restriction in restrictions
     ]
-    Override.objects.create(change_request=change_request, reason=why, given_by=by, holds=holds)
+    Override.objects.create(
+        change_request=change_request, reason=clean_reason, given_by=by, holds=holds
+    )
     record(
         ReleaseEvent.OVERRIDDEN,
         subject=change_request,
         by=by,
-        private={"reason": why},
-        what=" and ".join(_in_words(each) for each in holding),
+        private={"reason": clean_reason},
+        what=" and ".join(_in_words(restriction) for restriction in restrictions),
         holds=holds,
     )
     if change_request.state in CHECKED_AGAIN:
-        settle(change_request, by=by, why="it was let through what held it")
+        settle(change_request, by=by, why="a restriction was overridden")
     else:
         refresh_clearance(change_request)
     return change_request
@@ -92,14 +98,14 @@ def why_not_own_override(change_request: ChangeRequest, user: User) -> str:
         return ""
     reason = recorded_involvement(change_request).reason(user.pk, timezone.now())
     return reason and (
-        f"{environment.name} is protected, so nobody overrides a restriction for their own change: "
-        f"you {reason}. Ask someone else who manages the calendar."
+        f"{environment.name} is protected, so you cannot override a restriction for your own "
+        f"change: you {reason}. Ask someone else who manages the calendar."
     )
 
 
-def _in_words(holding: Holding) -> str:
-    if holding.what == LOCK:
-        return "the lock of the environment"
-    if holding.what == PeriodKind.WINDOW:
+def _in_words(restriction: Holding) -> str:
+    if restriction.what == LOCK:
+        return "the environment lock"
+    if restriction.what == PeriodKind.WINDOW:
         return "the closed change windows"
-    return f"the freeze {holding.entry.name}"
+    return f"the freeze {restriction.entry.name}"

@@ -1,4 +1,4 @@
-"""Publish a policy version: from now on it never changes. It is in force nowhere yet."""
+"""Publish a policy version, which makes it immutable. Publishing does not activate it."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -15,11 +15,11 @@ from releases.policy_document import validate
 
 @transaction.atomic(durable=True)
 def publish_policy(version: PolicyVersion, *, by: User) -> PolicyVersion:
-    """Publish the draft; publishing a published version again changes nothing.
+    """Publish the draft. Does nothing if the version is already published.
 
     Raises:
         NotPermitted: ``by`` may not edit policies.
-        PolicyRefused: a role it names is gone since it was saved.
+        PolicyRefused: a role that it names was deleted after it was saved.
     """
     locked = (
         PolicyVersion.objects.select_for_update(of=("self",))
@@ -28,7 +28,7 @@ def publish_policy(version: PolicyVersion, *, by: User) -> PolicyVersion:
         .first()
     )
     if locked is None:
-        raise NotFound("There is no such policy version.")
+        raise NotFound("The policy version does not exist.")
     require_portal(PortalPermission.EDIT_POLICIES, by)
     if locked.state == PolicyVersion.State.PUBLISHED:
         return locked

@@ -1,4 +1,4 @@
-"""Evaluate an open change request again: evidence, policy, target, people or the clock may have changed."""
+"""Re-evaluate an open change request after a change to evidence, policy, target, roles or time."""
 
 from collections import defaultdict
 from datetime import datetime, timedelta
@@ -20,12 +20,10 @@ from releases.states import CHECKED_AGAIN, OPEN, ChangeRequestState, Verb
 
 
 @transaction.atomic(durable=True)
-def reevaluate(
-    number: int, *, why: str = "something it depends on changed", by: User
-) -> ChangeRequest:
-    """Bring the change request up to date; expire it when its time has run out.
+def reevaluate(number: int, *, why: str = "one of its inputs changed", by: User) -> ChangeRequest:
+    """Bring the change request up to date, or expire it if its time limit has passed.
 
-    Never moves one that has started or ended. Safe to repeat.
+    Never changes the state of a request that has started or ended. Idempotent.
     """
     change_request = lock_change_request(number)
     if change_request.state not in OPEN:
@@ -43,7 +41,7 @@ def reevaluate(
 
 
 def _missed_its_start(change_request: ChangeRequest, now: datetime, *, by: User) -> bool:
-    """Expire an approved request that should have begun long ago, if the policy does not make up for it."""
+    """Expire an approved request that missed its start by more than the policy's ``missed_start_hours``."""
     planned = change_request.held_until
     if change_request.state != ChangeRequestState.SCHEDULED or planned is None or planned >= now:
         return False
@@ -63,7 +61,7 @@ def _missed_its_start(change_request: ChangeRequest, now: datetime, *, by: User)
 
 
 def _is_overtaken(change_request: ChangeRequest, *, by: User) -> bool:
-    """Let the way back that nobody asked for give way to what people have put there since."""
+    """Supersede an automatic rollback if another change has been deployed since."""
     newer = find_superseding(change_request)
     if newer is None:
         return False
@@ -74,12 +72,14 @@ def _is_overtaken(change_request: ChangeRequest, *, by: User) -> bool:
 def still_stands(
     change_request: ChangeRequest, evaluation: Evaluation | None = None, *, by: User
 ) -> Evaluation | None:
-    """Check a queued, locked change request once more before it begins.
+    """Run the pre-deployment check on a queued, locked change request.
 
-    Returns None when it is approved for exactly what is there now and may begin; otherwise the
-    evaluation that has just moved it back, or let it give way, and the caller must leave it alone.
+    Returns None if the request is still approved for the current statement and may start. Otherwise
+    returns the evaluation that moved it back or superseded it, and the caller must not deploy it.
     """
-    evaluation = settle(change_request, by=by, why="it was about to begin", evaluation=evaluation)
+    evaluation = settle(
+        change_request, by=by, why="its deployment was about to start", evaluation=evaluation
+    )
     if _is_overtaken(change_request, by=by) or change_request.state != ChangeRequestState.QUEUED:
         return evaluation
     newer = _newer_with_all_of(change_request) if _gives_way(evaluation) else None
@@ -94,11 +94,11 @@ def _gives_way(evaluation: Evaluation) -> bool:
 
 
 def _newer_with_all_of(change_request: ChangeRequest) -> int | None:
-    """Return a newer request that may begin there as well and has a version of every artifact of this one."""
+    """Return a newer queued request that contains a version of every artifact in this one."""
     queued = ChangeRequest.objects.waiting_for_carry_out().filter(
         environment=change_request.environment_id, number__gt=change_request.number
     )
-    if change_request.kind != ChangeKind.PROMOTION:  # it went ahead of the promotions on purpose
+    if change_request.kind != ChangeKind.PROMOTION:  # it was queued ahead of promotions on purpose
         queued = queued.exclude(kind=ChangeKind.PROMOTION)
     artifacts: dict[int, set[int]] = defaultdict(set)
     for number, artifact in queued.values_list(
@@ -106,5 +106,12 @@ def _newer_with_all_of(change_request: ChangeRequest) -> int | None:
     ):
         artifacts[number].add(artifact)
     items = change_request.release.items.values_list("artifact_version__artifact", flat=True)
-    ours = set(items)
-    return next((number for number, theirs in artifacts.items() if ours <= theirs), None)
+    own_artifacts = set(items)
+    return next(
+        (
+            number
+            for number, other_artifacts in artifacts.items()
+            if own_artifacts <= other_artifacts
+        ),
+        None,
+    )

@@ -1,4 +1,4 @@
-"""Reject a change request: one no is enough, and it is final."""
+"""Reject a change request. A single rejection is final."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -17,18 +17,18 @@ from releases.states import Verb
 
 
 def reject(number: int, *, statement_digest: str, comment: str, by: User) -> ChangeRequest:
-    """Sign no, with the reason. A new request is made ("clone as new") if it is to be tried again.
+    """Record the user's rejection. To try again, the requester submits a new change request.
 
     Raises:
-        NotPermitted, NotAnApprover: the person may not decide here.
-        InvalidInput: no reason was given.
-        StaleStatement: something changed since the person looked; says what.
-        IllegalTransition: it is decided or carried out already.
+        NotPermitted, NotAnApprover: the user is not an approver here.
+        InvalidInput: the comment is missing.
+        StaleStatement: the request changed since the user reviewed it.
+        IllegalTransition: the request has already started or ended.
     """
     try:
         return _reject(number, statement_digest=statement_digest, comment=comment, by=by)
-    except DomainError as refusal:
-        record_refusal(number, refusal, by=by)
+    except DomainError as error:
+        record_refusal(number, error, by=by)
         raise
 
 
@@ -38,16 +38,18 @@ def _reject(number: int, *, statement_digest: str, comment: str, by: User) -> Ch
     require(Permission.APPROVE_CHANGE, by, change_request.environment)
     comment = clean_comment(comment)
     if not comment:
-        raise InvalidInput.of("comment", "Say why: a rejection without a reason helps nobody.")
+        raise InvalidInput.of("comment", "Enter a reason for the rejection.")
     change_request.next_state(Verb.REJECT)
     evaluation = evaluate(change_request, at=timezone.now())
     _ensure_may_decide(evaluation, by=by)
     refuse_stale(change_request, statement_digest, evaluation)
     if change_request.statement is None:
-        raise IllegalTransition(f"{change_request.label} is still being checked.")
+        raise IllegalTransition(
+            f"{change_request.label} is still being checked. Try again in a moment."
+        )
     now = timezone.now()
     change_request.approvals.filter(person=by, voided_at=None).update(
-        voided_at=now, void_reason="the same person rejected it later"
+        voided_at=now, void_reason="the same user rejected it later"
     )
     approval = Approval.objects.create(
         change_request=change_request,
@@ -72,7 +74,9 @@ def _reject(number: int, *, statement_digest: str, comment: str, by: User) -> Ch
 
 
 def _ensure_may_decide(evaluation: Evaluation, *, by: User) -> None:
-    """Whoever holds a role that a rule names may say no, also to their own change."""
+    """Any user named by an approval rule may reject, even their own change."""
     holders = evaluation.approvers.holders.values() if evaluation.approvers else ()
-    if not by.is_person or not any(by.pk in people for people in holders):
-        raise NotAnApprover("No approval rule of this change request counts you.")
+    if not by.is_person or not any(by.pk in user_ids for user_ids in holders):
+        raise NotAnApprover(
+            "You cannot reject this change request because none of its approval rules includes you."
+        )

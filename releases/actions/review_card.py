@@ -1,4 +1,4 @@
-"""Somebody other than its author confirms a model card, or sends it back with what to change."""
+"""Review a model card: confirm the current revision or request changes. Authors cannot review."""
 
 from datetime import datetime, timedelta
 from typing import Final
@@ -25,7 +25,7 @@ from releases.models import CardReview, CardRevision, ModelCard
 LONGEST_TEXT: Final = 2000
 FURTHEST: Final = timedelta(days=10 * 366)
 _SLACK: Final = timedelta(days=1)
-"""A date that people chose begins at midnight; a day more or less needs no reason."""
+"""A chosen date starts at midnight, so a difference of up to a day needs no reason."""
 
 
 @transaction.atomic(durable=True)
@@ -39,39 +39,40 @@ def review_card(
     send_back: bool = False,
     by: User,
 ) -> CardReview:
-    """Confirm the revision that stands; the next review is due by the risk tier, or when ``by`` says.
+    """Confirm the current revision and schedule the next review, by default from the risk tier.
 
     Args:
-        revision: number of the one that was read.
-        send_back: ask for another revision instead; ``comment`` says what to change.
-        reason: why then; needed for a time later than the tier's interval.
+        revision: the number of the revision that the user read.
+        send_back: request changes instead; ``comment`` describes them.
+        reason: required if the next review is later than the tier's interval.
 
     Raises:
-        NotPermitted: without ``edit_model_card``, or for a machine.
-        OwnCard: ``by`` wrote it, trained or registered the model, or is a delegate of someone who did.
-        CardChanged: another revision stands there by now.
-        WrongMoment: the card is not complete.
-        InvalidInput: the time is past or too far away, or a reason is missing, or what to change.
+        NotPermitted: without ``edit_model_card``, or for a service account.
+        OwnCard: ``by`` wrote it, trained or registered the model, or is a delegate of someone who
+            did.
+        CardChanged: a newer revision exists.
+        WrongMoment: the card is incomplete.
+        InvalidInput: the date is out of range, or a required reason or comment is missing.
     """
     version = card.artifact_version
     artifact, version = version.artifact, locked(version)
     version.artifact = artifact
     require(Permission.EDIT_MODEL_CARD, by, artifact.project)
-    found = card_of(version)
-    if found is None:
+    current_card = card_of(version)
+    if current_card is None:
         raise WrongMoment(f"{version} has no model card yet.")
-    card = found
+    card = current_card
     _refuse_who_may_not(card, by)
     _refuse_what_is_not_ready(card, revision)
     now = timezone.now()
     reason = check_text("reason", reason, longest=LONGEST_TEXT).strip()
     comment = check_text("comment", comment, longest=LONGEST_TEXT).strip()
     if send_back and not comment:
-        raise InvalidInput.of("comment", "Say what is to be changed.")
+        raise InvalidInput.of("comment", "Describe the changes you are requesting.")
     due = card.next_review_at if send_back else _due(card, next_review_at, reason, now)
-    standing = card.revisions.get(number=card.revision)
+    current_revision = card.revisions.get(number=card.revision)
     review = CardReview.objects.create(
-        revision=standing,
+        revision=current_revision,
         reviewed_by=by,
         reviewed_at=now,
         next_review_at=due,
@@ -89,7 +90,7 @@ def review_card(
         by=by,
         private={"reason": review.reason, "comment": review.comment},
         revision=card.revision,
-        digest=standing.digest,
+        digest=current_revision.digest,
         next_review=f"{due:%-d %B %Y}",
         next_review_at=in_utc(due),
     )
@@ -107,43 +108,43 @@ def why_not_reviewer(card: ModelCard, account: User) -> str:
     revisions = CardRevision.objects.filter(card=card, number__gt=since)
     authors = set(revisions.values_list("saved_by", flat=True))
     if account.pk in authors:
-        return "You wrote some of it, so somebody else reviews it."
+        return "You edited this card, so another user must review it."
     involvement = model_involvement(card.artifact_version).including(authors, "wrote this card")
     reason = involvement.reason(account.pk, timezone.now())
-    return f"You {reason}, so somebody else reviews the card." if reason else ""
+    return f"You {reason}, so another user must review the card." if reason else ""
 
 
 def _refuse_who_may_not(card: ModelCard, by: User) -> None:
     if not by.is_person:
-        raise NotPermitted("Only people review model cards.")
+        raise NotPermitted("Service accounts cannot review model cards.")
     if reason := why_not_reviewer(card, by):
-        raise OwnCard(f"Nobody reviews what they wrote themselves, or their own model. {reason}")
+        raise OwnCard(f"You cannot review your own card or model. {reason}")
 
 
 def _refuse_what_is_not_ready(card: ModelCard, revision: int) -> None:
     if revision != card.revision:
         raise CardChanged(
-            f"Revision {card.revision} stands there now, and you read {revision}. Read what changed, then "
-            "review it."
+            f"You reviewed revision {revision}, but the current revision is {card.revision}. Read "
+            "the changes and review again."
         )
     if not card.is_complete:
         raise WrongMoment(
-            "The card is not complete, so there is nothing to confirm yet. Its page says what is missing."
+            "Cannot review an incomplete model card. The card's page lists the missing fields."
         )
 
 
-def _due(card: ModelCard, wanted: datetime | None, reason: str, now: datetime) -> datetime:
-    usual = usual_next(card.risk_tier, after=now)
-    if wanted is None:
-        return usual
-    if not now < wanted < now + FURTHEST:
+def _due(card: ModelCard, requested: datetime | None, reason: str, now: datetime) -> datetime:
+    default = usual_next(card.risk_tier, after=now)
+    if requested is None:
+        return default
+    if not now < requested < now + FURTHEST:
         raise InvalidInput.of(
             "next_review_at", "The next review must be in the future, and within ten years."
         )
-    if wanted > usual + _SLACK and not reason:
+    if requested > default + _SLACK and not reason:
         raise InvalidInput.of(
             "reason",
-            f"A card of tier {card.risk_tier} is reviewed every {months_of(card.risk_tier)} months; say why "
-            "later is soon enough.",
+            f"Cards with risk tier {card.risk_tier} are reviewed every "
+            f"{months_of(card.risk_tier)} months. Enter a reason for a later date.",
         )
-    return wanted
+    return requested

@@ -1,4 +1,4 @@
-"""Review an emergency change after it was made."""
+"""Record the post-implementation review of an emergency change."""
 
 from django.db import transaction
 from django.db.models import Q
@@ -19,38 +19,40 @@ from releases.reviews import review_involvement
 
 @transaction.atomic(durable=True)
 def review_emergency(number: int, *, outcome: str, notes: str, by: User) -> Review:
-    """Say what the look back found. Its owner is asked for it; whoever may sign there can do it.
+    """Record the review. It is assigned to an owner, but any approver in the environment may complete it.
 
     Raises:
         NotPermitted: without ``approve_change`` in the environment.
         SelfApproval: the user is involved in the change, or deployed it manually.
-        InvalidInput: no such outcome, or no notes.
-        WrongMoment: it owes no review, or was reviewed before.
+        InvalidInput: the outcome is unknown, or the notes are missing.
+        WrongMoment: the request needs no review, or was already reviewed.
     """
     change_request = lock_change_request(number)
     require(Permission.APPROVE_CHANGE, by, change_request.environment)
     if outcome not in ReviewOutcome.values:
-        raise InvalidInput.of("outcome", f"Use one of {', '.join(ReviewOutcome.values)}.")
-    said = check_text("notes", notes, longest=4000).strip()
-    if not said:
-        raise InvalidInput.of("notes", "Say what you looked at and what you found.")
+        raise InvalidInput.of(
+            "outcome", f"The outcome must be one of: {', '.join(ReviewOutcome.values)}."
+        )
+    clean_notes = check_text("notes", notes, longest=4000).strip()
+    if not clean_notes:
+        raise InvalidInput.of("notes", "Describe what you reviewed and what you found.")
     review = Review.objects.filter(change_request=change_request).first()
     if review is None:
         raise WrongMoment(
-            f"{change_request.label} owes no review: only an emergency change does, once it has ended."
+            f"{change_request.label} needs no review. Only emergency changes are reviewed, after they end."
         )
     if review.reviewed_at is not None:
-        raise WrongMoment(f"{change_request.label} was reviewed before.")
-    review_involvement(change_request).require_uninvolved(by, "Nobody reviews their own change")
+        raise WrongMoment(f"{change_request.label} has already been reviewed.")
+    review_involvement(change_request).require_uninvolved(by, "You cannot review your own change")
     review.change_request = change_request
-    review.outcome, review.notes = outcome, said
+    review.outcome, review.notes = outcome, clean_notes
     review.reviewed_by, review.reviewed_at = by, timezone.now()
     review.save(update_fields=["outcome", "notes", "reviewed_by", "reviewed_at"])
     record(
         ReleaseEvent.REVIEWED,
         subject=change_request,
         by=by,
-        private={"notes": said},
+        private={"notes": clean_notes},
         outcome_of_review=outcome,
         what=ReviewOutcome(outcome).label.lower(),
         was_late=review.due_at < review.reviewed_at,

@@ -1,4 +1,4 @@
-"""Save a model card: what stood there stays as an earlier revision."""
+"""Save a new revision of a model card. Earlier revisions are kept."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -26,16 +26,16 @@ def save_card(
     source: CardSource = CardSource.EDITED,
     by: User,
 ) -> CardRevision:
-    """Save a revision; the same again changes nothing.
+    """Save a revision, unless the content is unchanged.
 
     Args:
-        content: field → value as in ``releases.cards.fields``; the whole card, not a part of it.
-        expected: number of the revision that was edited, 0 for none; None: whatever stands there.
+        content: the complete card, as field → value; see ``releases.cards.fields``.
+        expected: the number of the edited revision, 0 for a new card, or None to skip the check.
 
     Raises:
         NotPermitted: without ``edit_model_card``.
-        InvalidInput: a field cannot hold what it has.
-        CardChanged: another revision stands there than the one that was edited.
+        InvalidInput: a field is invalid.
+        CardChanged: another revision was saved in the meantime.
     """
     project = version.artifact.project
     artifact = version.artifact
@@ -48,14 +48,14 @@ def save_card(
     check_draft(draft, version)
     card = card_of(version)
     refuse_stale(card, expected)
-    before = standing(card)
-    if before is not None and is_same(before, draft):
-        return before
+    current = standing(card)
+    if current is not None and is_same(current, draft):
+        return current
     return write_revision(card, version, draft, by=by)
 
 
 def card_of(version: ArtifactVersion) -> ModelCard | None:
-    """Return the version's card; the version is locked, and has its artifact and project."""
+    """Return the card of a locked version whose artifact and project are loaded."""
     card = ModelCard.objects.filter(artifact_version=version).first()
     if card is not None:
         card.artifact_version, card.project = version, version.artifact.project
@@ -63,14 +63,15 @@ def card_of(version: ArtifactVersion) -> ModelCard | None:
 
 
 def refuse_stale(card: ModelCard | None, expected: int | None) -> None:
-    """Refuse to write over what somebody else saved.
+    """Prevent overwriting a revision that another user saved.
 
     Raises:
-        CardChanged: another revision stands there.
+        CardChanged: the current revision is not the expected one.
     """
-    stands = card.revision if card else 0
-    if expected is not None and expected != stands:
+    current = card.revision if card else 0
+    if expected is not None and expected != current:
         raise CardChanged(
-            f"Revision {stands} stands there now, and you edited {expected or 'an empty card'}. Look at what "
-            "changed, then save yours again."
+            f"Revision {current} was saved while you were editing "
+            f"{f'revision {expected}' if expected else 'an empty card'}. Review the changes and "
+            "save again."
         )

@@ -1,4 +1,4 @@
-"""Save a kind of evidence that was made on a page, after it was tried."""
+"""Validate and save a custom evidence kind."""
 
 from collections.abc import Sequence
 from io import BytesIO
@@ -25,43 +25,43 @@ MOST_EXAMPLES: Final = 5
 
 @reviewed_action("save_kind")
 def save_kind(definition: Any, *, examples: Sequence[str], by: User) -> CustomKind:
-    """Save the next version of a kind. Reports that are there keep what was read from them.
+    """Save the next version of a custom kind. Existing reports keep their parsed facts.
 
     Raises:
         NotPermitted: ``by`` may not edit policies.
-        InvalidInput: the definition is none, or an example is no report of that kind.
+        InvalidInput: the definition is invalid, or an example does not match it.
         ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     require_portal(PortalPermission.EDIT_POLICIES, by)
-    tried = try_kind(definition, examples)
+    results = try_kind(definition, examples)
     name = str(definition["name"])
     newest = CustomKind.objects.select_for_update().filter(name=name).order_by("-version").first()
     review_evidence_kind(name, newest.definition if newest else {}, definition)
-    made = CustomKind.objects.create(
+    custom_kind = CustomKind.objects.create(
         name=name,
         version=newest.version + 1 if newest else 1,
         definition=definition,
         examples=[
             {"text": text, "outcome": str(parsed.outcome), "facts": dict(parsed.facts)}
-            for text, parsed in zip(examples, tried, strict=True)
+            for text, parsed in zip(examples, results, strict=True)
         ],
         made_by=by,
     )
     record(
         ReleaseEvent.KIND_SAVED,
-        subject=made,
+        subject=custom_kind,
         by=by,
-        version=made.version,
+        version=custom_kind.version,
         digest=digest_of(definition),
     )
-    return made
+    return custom_kind
 
 
 def try_kind(definition: Any, examples: Sequence[str]) -> list[Parsed]:
-    """Return what the kind reads in each example, without saving anything.
+    """Parse each example with the definition, without saving anything.
 
     Raises:
-        InvalidInput: as for saving.
+        InvalidInput: the definition is invalid, or an example does not match it.
     """
     try:
         digest_of(definition)
@@ -71,14 +71,16 @@ def try_kind(definition: Any, examples: Sequence[str]) -> list[Parsed]:
     except NotCanonical as error:
         raise InvalidInput.of("definition", f"{error.path}: {error.sentence}") from None
     if kind.kind in parser_paths():
-        raise InvalidInput.of("definition", f"name: {kind.kind} is a kind that is there already.")
+        raise InvalidInput.of(
+            "definition", f"name: {kind.kind} is an installed evidence kind. Choose another name."
+        )
     if not 0 < len(examples) <= MOST_EXAMPLES:
-        raise InvalidInput.of("examples", f"Try it with 1 to {MOST_EXAMPLES} reports.")
-    tried = []
+        raise InvalidInput.of("examples", f"Provide 1 to {MOST_EXAMPLES} example reports.")
+    results = []
     for number, text in enumerate(examples, 1):
         try:
             raw = BytesIO(text.encode(errors="replace"))
-            tried.append(kind.parse(raw, limit=settings.EVIDENCE_MAX_BYTES))
+            results.append(kind.parse(raw, limit=settings.EVIDENCE_MAX_BYTES))
         except EvidenceRejected as refusal:
             raise InvalidInput.of("examples", f"Report {number}: {refusal.sentence}") from None
-    return tried
+    return results

@@ -17,11 +17,11 @@ from releases.policy_document import validate
 
 @transaction.atomic(durable=True)
 def save_policy_version(policy: Policy, *, document: Any, by: User) -> PolicyVersion:
-    """Save the document; an unpublished draft is replaced, a published version never.
+    """Save the document. An unpublished draft is replaced; a published version never is.
 
     Raises:
         NotPermitted: ``by`` may not edit policies.
-        PolicyRefused: the document is wrong, or nobody could ever satisfy it; one sentence per problem.
+        PolicyRefused: the document is invalid or can never be satisfied; one message per problem.
     """
     locked = Policy.objects.select_for_update().get(pk=policy.pk)
     require_portal(PortalPermission.EDIT_POLICIES, by)
@@ -46,9 +46,9 @@ def save_policy_version(policy: Policy, *, document: Any, by: User) -> PolicyVer
 
 
 def problems_in(document: Any) -> list[str]:
-    """Return what is wrong with a document, each with its place."""
+    """Return the document's validation errors, each prefixed with its JSON path."""
     roles = set(Role.objects.values_list("slug", flat=True))
-    kinds = {each.kind for each in every_kind()}
+    kinds = {kind.kind for kind in every_kind()}
     problems = validate(document, known_roles=roles, known_evidence_kinds=kinds)
     return [f"{problem.path}: {problem.sentence}" for problem in problems]
 
@@ -56,7 +56,7 @@ def problems_in(document: Any) -> list[str]:
 def _checked(document: Any) -> str:
     if problems := problems_in(document):
         raise PolicyRefused(
-            f"The policy is refused: {problems[0]}"
+            f"The policy is invalid: {problems[0]}"
             + (f" (and {len(problems) - 1} more)" if len(problems) > 1 else ""),
             fields={"document": problems},
         )

@@ -1,4 +1,4 @@
-"""Seal a release: fix a set of artifact versions under one digest."""
+"""Create a release: an immutable set of artifact versions with one digest."""
 
 from collections.abc import Sequence
 
@@ -26,25 +26,26 @@ def seal_release(
     notes: str = "",
     by: User,
 ) -> Release:
-    """Seal the artifact versions as one release. The same again changes nothing and records nothing.
+    """Create a release from the artifact versions.
 
-    The same means: the same version with the same content. Notes stay as they were sealed.
+    Idempotent: the same version with the same content returns the existing release with its
+    original notes, and records nothing.
 
     Args:
-        artifact_versions: ids of versions in the same project, each artifact once.
+        artifact_versions: IDs of versions in the project, at most one per artifact.
 
     Raises:
-        NotPermitted: ``by`` may not seal releases here.
-        ReleaseRefused: empty, too many, unknown or foreign versions, one artifact twice.
-        InvalidInput: the version or the notes do not fit.
-        AlreadyExists: the version stands for other content.
+        NotPermitted: ``by`` may not create releases here.
+        ReleaseRefused: no versions, too many, unknown ones, or two of one artifact.
+        InvalidInput: the version or the notes are invalid.
+        AlreadyExists: the version exists with different content.
     """
     locked = Project.objects.select_for_update(of=("self",), no_key=True).get(pk=project.pk)
     require(Permission.SEAL_RELEASE, by, locked)
     versions = versions_named(locked, artifact_versions)
     digest = content_digest(versions)
-    if found := _sealed_before(locked, version, digest):
-        return found
+    if existing := _sealed_before(locked, version, digest):
+        return existing
     release = Release(
         project=locked, version=version, notes=notes, content_digest=digest, sealed_by=by
     )
@@ -66,9 +67,9 @@ def seal_release(
 
 
 def content_digest(versions: Sequence[ArtifactVersion]) -> str:
-    """Return the digest of what is in a release: names, kinds and digests, in the order of names.
+    """Return the digest of a release's content: artifact names, kinds and digests, ordered by name.
 
-    Labels, addresses and the release's own version are left out: the same content has the same digest.
+    Labels, URLs and the release version are excluded, so equal content has an equal digest.
     """
     items = [
         {"artifact": item.artifact.name, "kind": item.artifact.kind, "digest": item.digest}
@@ -79,10 +80,10 @@ def content_digest(versions: Sequence[ArtifactVersion]) -> str:
 
 
 def versions_named(project: Project, ids: Sequence[int]) -> list[ArtifactVersion]:
-    """Return the versions with their artifacts, by the artifacts' names.
+    """Return the versions with their artifacts, ordered by artifact name.
 
     Raises:
-        ReleaseRefused: there are none or too many, one is not of the project, or an artifact is there twice.
+        ReleaseRefused: no versions, too many, one from another project, or two of one artifact.
     """
     if not ids:
         raise ReleaseRefused.of(
@@ -90,41 +91,42 @@ def versions_named(project: Project, ids: Sequence[int]) -> list[ArtifactVersion
         )
     if len(ids) > MAX_ITEMS:
         raise ReleaseRefused.of(
-            "artifact_versions", f"A release holds at most {MAX_ITEMS} versions."
+            "artifact_versions", f"A release can contain at most {MAX_ITEMS} artifact versions."
         )
-    found = (
+    queryset = (
         ArtifactVersion.objects.filter(pk__in=ids, artifact__project=project)
         .select_related("artifact")
         .order_by("artifact__name")
     )
-    versions = list(found)
+    versions = list(queryset)
     unknown = sorted(set(ids) - {item.pk for item in versions})
     if unknown:
-        listed = ", ".join(map(str, unknown))
+        label_list = ", ".join(map(str, unknown))
         raise ReleaseRefused.of(
-            "artifact_versions", f"The project {project.slug} has no artifact version {listed}."
+            "artifact_versions", f"The project {project.slug} has no artifact version {label_list}."
         )
     names = [item.artifact.name for item in versions]
-    twice = sorted({name for name in names if names.count(name) > 1})
-    if twice or len(ids) != len(versions):
-        listed = ", ".join(twice) or "one version"
+    duplicates = sorted({name for name in names if names.count(name) > 1})
+    if duplicates or len(ids) != len(versions):
+        label_list = ", ".join(duplicates) or "one version"
         raise ReleaseRefused.of(
-            "artifact_versions", f"A release holds an artifact once; {listed} is there twice."
+            "artifact_versions",
+            f"A release can contain each artifact only once, but {label_list} is listed twice.",
         )
     return versions
 
 
 def _sealed_before(project: Project, version: str, digest: str) -> Release | None:
-    """Return the release of that version, if there is one.
+    """Return the existing release with that version, if any.
 
     Raises:
-        AlreadyExists: it has other content.
+        AlreadyExists: its content is different.
     """
-    found = Release.objects.filter(project=project, version=version).first()
-    if found and found.content_digest != digest:
+    existing = Release.objects.filter(project=project, version=version).first()
+    if existing and existing.content_digest != digest:
         raise AlreadyExists(
-            f"The project {project.slug} has a release {version} that holds something else, and releases "
-            "never change. Use another version.",
-            fields={"version": ["This version is sealed already."]},
+            f"Release {version} already exists in {project.slug} with different content, and "
+            "releases are immutable. Use another version.",
+            fields={"version": ["A release with this version already exists."]},
         )
-    return found
+    return existing

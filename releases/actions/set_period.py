@@ -1,4 +1,4 @@
-"""Set a freeze or a change window."""
+"""Create a freeze or a change window."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -22,28 +22,29 @@ from releases.models import Period
 
 
 @transaction.atomic(durable=True)
-def set_period(kind: str, *, by: User, **asked: Any) -> Period:
-    """Set it. What it holds waits from now on; what it lets go on goes on.
+def set_period(kind: str, *, by: User, **fields: Any) -> Period:
+    """Create the freeze or change window and re-evaluate the affected change requests.
 
     Args:
-        kind: one of ``PeriodKind``.
-        asked: ``name`` and ``reason``; when (``starts_at``, at once without; ``ends_at``, ``recurrence``,
-            ``time_zone``); where (``projects``, ``tiers``, ``environments``, all without); and for a freeze
-            ``allows`` and ``under_way``.
+        kind: a ``PeriodKind``.
+        fields: ``name`` and ``reason``; the schedule (``starts_at``, default now; ``ends_at``,
+            ``recurrence``, ``time_zone``); the scope (``projects``, ``tiers``, ``environments``,
+            default all); and for a freeze, ``allows`` and ``under_way``.
 
     Raises:
-        NotPermitted: without ``manage_calendar`` in each project, or ``manage_whole_calendar`` for all.
-        InvalidInput: a field does not fit.
+        NotPermitted: without ``manage_calendar`` in each project, or ``manage_whole_calendar`` for
+            all.
+        InvalidInput: a field is invalid.
     """
     write_calendar()
-    return enter_period(kind, asked, by=by)
+    return enter_period(kind, fields, by=by)
 
 
-def enter_period(kind: str, asked: Mapping[str, Any], *, by: User) -> Period:
-    """Do it inside the caller's transaction, whose turn it is to write the calendar."""
-    require_scope([each.pk for each in asked.get("projects", ())], by)
+def enter_period(kind: str, fields: Mapping[str, Any], *, by: User) -> Period:
+    """Create it inside the caller's transaction, which must hold the calendar write lock."""
+    require_scope([project.pk for project in fields.get("projects", ())], by)
     period = Period(kind=kind, created_by=by)
-    fill_in(period, {**asked, "starts_at": asked.get("starts_at") or timezone.now()})
+    fill_in(period, {**fields, "starts_at": fields.get("starts_at") or timezone.now()})
     period.save(force_insert=True)
     facts = facts_of(period)
     record(

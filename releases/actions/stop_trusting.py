@@ -1,4 +1,4 @@
-"""Trust a signer no more. Reports that they signed before keep what was recorded of that."""
+"""Remove a trusted signer. Reports signed earlier keep their recorded signatures."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -14,16 +14,16 @@ from releases.models import TrustedSigner
 
 @transaction.atomic(durable=True)
 def stop_trusting(signer: TrustedSigner, *, by: User) -> TrustedSigner:
-    """Believe no new signature of theirs.
+    """Stop accepting new signatures from the signer.
 
     Raises:
         NotPermitted: without ``manage_project`` in its project.
-        WrongMoment: that was done before.
+        WrongMoment: the signer was already removed.
     """
     signer = locked(signer)
     require(Permission.MANAGE_PROJECT, by, signer.project)
     if signer.removed_at is not None:
-        raise WrongMoment(f"The project trusts {signer.name} no more already.")
+        raise WrongMoment(f"The trusted signer {signer.name} was already removed.")
     signer.removed_at, signer.removed_by = timezone.now(), by
     signer.save(update_fields=["removed_at", "removed_by"])
     record(ReleaseEvent.SIGNER_NO_LONGER_TRUSTED, subject=signer, by=by)

@@ -1,4 +1,4 @@
-"""Open a change request: ask for a release to be put on an environment."""
+"""Submit a change request to deploy a release to an environment."""
 
 from datetime import datetime, timedelta
 from typing import Any
@@ -34,23 +34,23 @@ def submit(
     when: str = "",
     takes_back: ChangeRequest | None = None,
     by: User,
-    **asked: Any,
+    **fields: Any,
 ) -> ChangeRequest:
-    """Open a change request and evaluate its gates at once.
+    """Create a change request and evaluate its gates immediately.
 
     Args:
-        when: ``next_window`` to begin when the environment's next change window opens; no time is given then.
-        takes_back: the change that failed; once for each.
-        asked: what the requester fills in: a ``reason``, and what else ``ChangeRequest.ASKED`` names.
+        when: ``next_window`` to start when the next change window opens; excludes ``not_before``.
+        takes_back: the failed change that this one rolls back; at most one rollback per change.
+        fields: the requester's input: ``reason`` and the other ``ChangeRequest.REQUESTER_FIELDS``.
 
     Raises:
-        NotPermitted: ``by`` may not ask for changes to this environment.
-        InvalidInput: another project's release, no reason, a time that has passed, an impossible kind.
-        AlreadyExists: the same release is on its way to this environment already.
-        Barred: it contains what was found to be bad.
+        NotPermitted: ``by`` may not submit change requests for this environment.
+        InvalidInput: another project's release, no reason, a time in the past, or an invalid kind.
+        AlreadyExists: an open request for this release and environment exists.
+        Barred: the release contains quarantined content.
     """
     return open_change_request(
-        release, environment, when=when, takes_back=takes_back, by=by, **asked
+        release, environment, when=when, takes_back=takes_back, by=by, **fields
     )
 
 
@@ -61,10 +61,10 @@ def open_change_request(
     when: str = "",
     takes_back: ChangeRequest | None = None,
     by: User,
-    **asked: Any,
+    **fields: Any,
 ) -> ChangeRequest:
     """Do the work of ``submit`` inside the transaction of another action."""
-    # The environment's row orders two people who ask for the same thing at once.
+    # Locking the environment serializes concurrent requests for the same release.
     locked = (
         Environment.objects.select_for_update(of=("self",), no_key=True)
         .select_related("project")
@@ -72,8 +72,8 @@ def open_change_request(
     )
     require(Permission.SUBMIT_CHANGE, by, locked)
     if when == NEXT_WINDOW:
-        asked["not_before"] = _next_window(locked, asked.get("not_before"))
-    change_request = _filled_in(release, locked, asked)
+        fields["not_before"] = _next_window(locked, fields.get("not_before"))
+    change_request = _filled_in(release, locked, fields)
     policy = effective_policy(locked).policy
     _check(change_request, policy)
     _refuse_second(release, locked, takes_back)
@@ -102,23 +102,28 @@ def open_change_request(
 
 def _next_window(environment: Environment, not_before: datetime | None) -> datetime:
     if not_before is not None:
-        raise InvalidInput.of("when", "Give a time, or ask for the next change window: not both.")
+        raise InvalidInput.of(
+            "when", "Specify either a start time or the next change window, not both."
+        )
     now = timezone.now()
     opens = calendar_of(environment, at=now).next_window(now)
     if opens is None:
-        raise InvalidInput.of("when", f"{environment.name} has no change window that is to come.")
+        raise InvalidInput.of("when", f"{environment.name} has no upcoming change window.")
     return opens
 
 
-def _filled_in(release: Release, environment: Environment, asked: dict[str, Any]) -> ChangeRequest:
-    unknown = asked.keys() - set(ChangeRequest.ASKED)
+def _filled_in(release: Release, environment: Environment, fields: dict[str, Any]) -> ChangeRequest:
+    unknown = fields.keys() - set(ChangeRequest.ASKED)
     if unknown:
-        raise TypeError(f"One does not ask with {', '.join(sorted(unknown))}.")
+        raise TypeError(f"Unknown change request fields: {', '.join(sorted(unknown))}.")
     return ChangeRequest(
         project=environment.project,
         environment=environment,
         release=release,
-        **{name: each.strip() if isinstance(each, str) else each for name, each in asked.items()},
+        **{
+            name: value.strip() if isinstance(value, str) else value
+            for name, value in fields.items()
+        },
     )
 
 
@@ -130,12 +135,15 @@ def _check(change_request: ChangeRequest, policy: Policy | None) -> None:
     now, not_before = timezone.now(), change_request.not_before
     if not_before is not None and not now < not_before < now + LATEST_START:
         raise InvalidInput.of(
-            "not_before", f"The time lies in the future, at most {LATEST_START.days} days from now."
+            "not_before",
+            f"The start time must be in the future and at most {LATEST_START.days} days from now.",
         )
     is_emergency = change_request.kind == ChangeKind.EMERGENCY
     if is_emergency and policy and policy.emergency.needs_incident and not change_request.incident:
         raise InvalidInput.of(
-            "incident", f"The policy of {environment.name} asks which incident an emergency mends."
+            "incident",
+            f"The policy of {environment.name} requires an incident for emergency changes. Enter "
+            "its ID or URL.",
         )
     if change_request.kind == ChangeKind.ROLLBACK:
         versions = list(release.artifact_versions.select_related("artifact"))
@@ -146,14 +154,16 @@ def _check(change_request: ChangeRequest, policy: Policy | None) -> None:
 def _refuse_second(
     release: Release, environment: Environment, takes_back: ChangeRequest | None
 ) -> None:
-    same = ChangeRequest.objects.filter(
+    duplicates = ChangeRequest.objects.filter(
         release=release, environment=environment, state__in=UNDER_WAY
     )
-    other = same.first() or (getattr(takes_back, "taken_back_by", None) if takes_back else None)
+    other = duplicates.first() or (
+        getattr(takes_back, "taken_back_by", None) if takes_back else None
+    )
     if other is not None:
         raise AlreadyExists(
-            f"{other.label} already asks for release {release.version} on {environment.name}. "
-            "Follow that one, or withdraw it first.",
+            f"{other.label} already requests release {release.version} for {environment.name}. "
+            "Use that request, or withdraw it first.",
             extra={"change_request": other.number},
         )
 

@@ -1,4 +1,4 @@
-"""Trust a signer: from now on, their signatures on reports are believed in the project."""
+"""Add a trusted signer, whose signatures on reports the project accepts."""
 
 import hashlib
 from typing import Any, Final
@@ -31,18 +31,18 @@ def trust_signer(
     trusted_root: Any = None,
     by: User,
 ) -> TrustedSigner:
-    """Trust a public key, or an identity under a root.
+    """Trust a public key, or a certificate identity under a trust root.
 
     Args:
-        identity: the name in the certificate, such as the address of a workflow with its ref; `*` may stand
-            in the ref only.
-        trusted_root: one root, as `cosign trusted-root create` and `gh attestation trusted-root` write it;
-            None for Sigstore's public one.
+        identity: the name in the certificate, such as a workflow URL with its ref; `*` is allowed
+            only in the ref.
+        trusted_root: one root, as written by `cosign trusted-root create` or `gh attestation
+            trusted-root`; None for Sigstore's public root.
 
     Raises:
-        NotPermitted: without ``manage_project`` there.
-        InvalidInput: it is neither a key nor an identity, or both, or not whole.
-        AlreadyExists: the project trusts somebody of that name.
+        NotPermitted: without ``manage_project`` in the project.
+        InvalidInput: not exactly one of a valid key and a complete identity was given.
+        AlreadyExists: the name is taken.
         ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
     project = locked(project)
@@ -59,7 +59,9 @@ def trust_signer(
     )
     check_fields(signer, "name", "public_key", "issuer", "identity", "repository")
     _check(signer)
-    with refusing_duplicates("name", f"The project trusts a signer called {signer.name} already."):
+    with refusing_duplicates(
+        "name", f"A trusted signer named {signer.name} already exists in this project."
+    ):
         signer.save(force_insert=True)
     if affected := project.environments.protected():
         require_second_person(
@@ -74,7 +76,7 @@ def trust_signer(
         ReleaseEvent.SIGNER_TRUSTED,
         subject=signer,
         by=by,
-        private={"identity": signer.identity},  # it may be somebody's address
+        private={"identity": signer.identity},  # may be an email address
         key=hashlib.sha256(signer.public_key.encode()).hexdigest() if signer.public_key else "",
         issuer=signer.issuer,
         repository=signer.repository,
@@ -85,24 +87,26 @@ def trust_signer(
 def _check(signer: TrustedSigner) -> None:
     if signer.public_key:
         if signer.issuer or signer.identity or signer.trusted_root or signer.repository:
-            raise InvalidInput.of("public_key", "A signer is a key or an identity, not both.")
+            raise InvalidInput.of(
+                "public_key", "Enter either a public key or an identity, not both."
+            )
         try:
             key_in(signer.public_key)
         except NotVerified as error:
             raise InvalidInput.of("public_key", str(error)) from None
         return
     if not signer.issuer or not signer.identity:
-        raise InvalidInput.of(
-            "identity", "Give a public key, or an identity and the issuer that vouches for it."
-        )
+        raise InvalidInput.of("identity", "Enter a public key, or an identity and its issuer.")
     if "*" in signer.identity.partition("@")[0]:
         raise InvalidInput.of(
-            "identity", "A * may stand behind the @ only: before it, others could take such a name."
+            "identity",
+            "The wildcard * is allowed only after the @. Before it, it could match identities "
+            "that others control.",
         )
     root = signer.trusted_root
     if root is not None and not (
         isinstance(root, dict) and all(root.get(part) for part in _PARTS_OF_A_ROOT)
     ):
         raise InvalidInput.of(
-            "trusted_root", "This is no trusted root: it names no certificateAuthorities."
+            "trusted_root", "The trusted root is invalid: it has no certificateAuthorities."
         )

@@ -1,4 +1,4 @@
-"""Unlock an environment: what waited for it goes on."""
+"""Unlock an environment. Change requests waiting for it continue."""
 
 from django.db import transaction
 from django.db.models import Q
@@ -17,21 +17,27 @@ from releases.models import Lock
 
 @transaction.atomic(durable=True)
 def unlock_environment(environment: Environment, *, reason: str = "", by: User) -> Lock:
-    """Unlock it, whoever locked it; the log says who did.
+    """Remove the lock, regardless of who created it.
 
     Raises:
         NotPermitted: without ``deploy_to_environment``.
-        NotLocked: nobody holds it.
+        NotLocked: the environment is not locked.
     """
     environment = locked(environment)
     require(Permission.DEPLOY, by, environment)
-    why = check_text("reason", reason, longest=2000).strip()
+    clean_reason = check_text("reason", reason, longest=2000).strip()
     now = timezone.now()
     lock = Lock.objects.standing(now).filter(environment=environment).first()
     if lock is None:
         raise NotLocked(f"{environment} is not locked.")
     lock.unlocked_at, lock.unlocked_by = now, by
     lock.save(update_fields=["unlocked_at", "unlocked_by"])
-    record(ReleaseEvent.UNLOCKED, subject=environment, by=by, private={"reason": why}, lock=lock.pk)
+    record(
+        ReleaseEvent.UNLOCKED,
+        subject=environment,
+        by=by,
+        private={"reason": clean_reason},
+        lock=lock.pk,
+    )
     mark_for_evaluation(Q(environment=environment))
     return lock

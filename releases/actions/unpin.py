@@ -1,4 +1,4 @@
-"""Let an environment go that was pinned by a rollback."""
+"""Unpin an environment that was pinned by a rollback."""
 
 from django.db import transaction
 from django.db.models import Q
@@ -19,12 +19,12 @@ LONGEST_REASON = 2000
 
 @transaction.atomic(durable=True)
 def unpin(environment: Environment, *, reason: str, by: User) -> Pin:
-    """End the pin; what it held begins as soon as nothing else holds it.
+    """End the pin. Waiting change requests start once nothing else blocks them.
 
     Raises:
         NotPermitted: without ``deploy_to_environment``.
         WrongMoment: the environment is not pinned.
-        InvalidInput: no reason.
+        InvalidInput: the reason is missing.
     """
     environment = locked(environment)
     require(Permission.DEPLOY, by, environment)
@@ -33,7 +33,7 @@ def unpin(environment: Environment, *, reason: str, by: User) -> Pin:
         raise WrongMoment(f"{environment} is not pinned.")
     reason = check_text("reason", reason, longest=LONGEST_REASON).strip()
     if not reason:
-        raise InvalidInput.of("reason", "Say why it may change again.")
+        raise InvalidInput.of("reason", "Enter a reason for unpinning the environment.")
     pinned.ended_at, pinned.ended_by = timezone.now(), by
     pinned.save(update_fields=["ended_at", "ended_by"])
     record(ReleaseEvent.UNPINNED, subject=environment, by=by, private={"reason": reason})

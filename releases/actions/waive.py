@@ -1,4 +1,4 @@
-"""Waive a gate: accept for a while what it has against a change."""
+"""Waive a gate: accept its current violations for a limited time."""
 
 from datetime import datetime, timedelta
 from typing import Final
@@ -45,28 +45,35 @@ def waive(
     """Accept the gate's current violations until a date. New or worse ones block again.
 
     Args:
-        gate: its name, as in the policy.
-        compensating_control: what is done instead, so that nothing happens meanwhile.
-        artifact_version: id of a version in the release. The waiver then holds for this version in every
-            request for the environment; without one, for this request.
+        gate: the gate's name in the policy.
+        compensating_control: the measure that mitigates the risk in the meantime.
+        artifact_version: ID of a version in the release. The waiver then applies to that version in
+            every request for the environment; otherwise only to this request.
         statement_digest: the statement that the user reviewed, if the client sends it.
 
     Raises:
-        NotPermitted: without ``waive_gate`` in the environment, or ``edit_policies`` for a baseline's gate.
+        NotPermitted: without ``waive_gate`` in the environment, or ``edit_policies`` for a
+            baseline's gate.
         SelfApproval: the user is involved in the change.
         StaleStatement: the request changed since ``statement_digest``.
-        InvalidInput: no such gate holds it up, there is no reason, or no end within a year.
-        WrongMoment: the request has begun or ended.
+        InvalidInput: the gate is not blocking, the reason is missing, or the expiry is out of
+            range.
+        WrongMoment: the request has started or ended.
     """
     change_request = lock_change_request(number)
     require(Permission.WAIVE_GATE, by, change_request.environment)
-    why = check_reason(reason, ask="Say why this can be accepted: whoever signs reads it.")
+    clean_reason = check_reason(
+        reason, ask="Enter why the risk is acceptable. The reason is shown to approvers."
+    )
     control = check_text("compensating_control", compensating_control, longest=LONGEST_TEXT)
     now = timezone.now()
     if not now < expires_at <= now + LONGEST:
-        raise InvalidInput.of("expires_at", "A waiver ends in the future, within a year.")
+        raise InvalidInput.of("expires_at", "The expiry must be in the future and within one year.")
     if change_request.state not in CHECKED_AGAIN:
-        raise WrongMoment(f"{change_request.label} has begun or ended: no gate holds it up.")
+        raise WrongMoment(
+            f"Cannot waive a gate on {change_request.label} because it has already started or "
+            "ended. Waivers must be added before deployment starts."
+        )
     evaluation = evaluate(change_request, at=now)
     findings = _held_up_by(evaluation, gate, artifact_version)
     finding = findings[0]
@@ -74,15 +81,15 @@ def waive(
     _refuse_own(evaluation, findings, by)
     if statement_digest:
         refuse_stale(change_request, statement_digest, evaluation)
-    made = Waiver.objects.create(
+    waiver = Waiver.objects.create(
         change_request=change_request,
         environment=change_request.environment,
         artifact_version_id=artifact_version,
         gate=gate,
         outcome=finding.waived_outcome or finding.outcome.outcome,
-        found=" ".join(one.outcome.sentence for one in findings),
+        found=" ".join(result.outcome.sentence for result in findings),
         scope=build_scope(findings),
-        reason=why,
+        reason=clean_reason,
         compensating_control=control.strip(),
         waived_by=by,
         expires_at=expires_at,
@@ -91,22 +98,22 @@ def waive(
         ReleaseEvent.GATE_WAIVED,
         subject=change_request,
         by=by,
-        private={"reason": why, "control": made.compensating_control},
-        waiver=made.pk,
+        private={"reason": clean_reason, "control": waiver.compensating_control},
+        waiver=waiver.pk,
         gate=gate,
-        found=str(made.outcome),
+        found=str(waiver.outcome),
         about=str(finding.item.artifact_version) if finding.item and artifact_version else None,
         until=f"{expires_at:%Y-%m-%d %H:%M} UTC",
-        what=_what(made, finding),
+        what=_what(waiver, finding),
     )
     settle(change_request, by=by, why=f"the gate {gate} was waived")
     if artifact_version is not None:
-        mark_for_evaluation(concerned_by(made) & ~Q(pk=change_request.pk))
-    return made
+        mark_for_evaluation(concerned_by(waiver) & ~Q(pk=change_request.pk))
+    return waiver
 
 
 def concerned_by(waiver: Waiver) -> Q:
-    """Return the change requests that the waiver may let through."""
+    """Return a filter for the change requests that the waiver can affect."""
     if waiver.artifact_version is None:
         return Q(pk=waiver.change_request_id)
     return Q(
@@ -116,45 +123,51 @@ def concerned_by(waiver: Waiver) -> Q:
 
 
 def waivable(change_request: ChangeRequest) -> dict[str, str]:
-    """Return what each gate that holds the request up says of all it is about, as it was evaluated last."""
-    says: dict[str, str] = {}
-    for each in change_request.gate_results.all():
-        blocks = not GateVerdict(each.outcome).lets_through or each.outcome == GateVerdict.WAIVED
-        if blocks and each.name not in NEVER_WAIVED:
-            says[each.name] = f"{says.get(each.name, '')} {each.detail}".strip()
-    return says
+    """Return the message of each gate that can be waived, as of the last evaluation."""
+    messages: dict[str, str] = {}
+    for result in change_request.gate_results.all():
+        blocks = (
+            not GateVerdict(result.outcome).lets_through or result.outcome == GateVerdict.WAIVED
+        )
+        if blocks and result.name not in NEVER_WAIVED:
+            messages[result.name] = f"{messages.get(result.name, '')} {result.detail}".strip()
+    return messages
 
 
 def _held_up_by(evaluation: Evaluation, gate: str, version: int | None) -> list[GateFinding]:
     if gate in NEVER_WAIVED:
         raise InvalidInput.of(
             "gate",
-            "Nobody waives this one: while an author is unknown, nobody can be kept from signing their own "
-            "work. Name the authors, or let the policy allow it.",
+            "This gate cannot be waived: separation of duties cannot be enforced while an author "
+            "is unknown. Add the missing authors, or allow unknown authors in the policy.",
         )
     blocking = [
-        each
-        for each in evaluation.gates
-        if not each.lets_through or each.outcome.outcome == GateVerdict.WAIVED
+        gate
+        for gate in evaluation.gates
+        if not gate.lets_through or gate.outcome.outcome == GateVerdict.WAIVED
     ]
-    found = [each for each in blocking if each.gate == gate]
-    if not found:
-        names = ", ".join(dict.fromkeys(each.gate for each in blocking)) or "none"
-        raise InvalidInput.of("gate", f"No gate {gate!r:.80} holds this up. These do: {names}.")
+    matches = [result for result in blocking if result.gate == gate]
+    if not matches:
+        names = ", ".join(dict.fromkeys(result.gate for result in blocking)) or "none"
+        raise InvalidInput.of(
+            "gate", f"The gate {gate!r:.80} is not blocking this request. Blocking gates: {names}."
+        )
     if version is None:
-        return found
-    for each in found:
-        if each.item and each.item.artifact_version_id == version:
-            return [each]
-    raise InvalidInput.of("artifact_version", f"The gate {gate} has nothing against this version.")
+        return matches
+    for result in matches:
+        if result.item and result.item.artifact_version_id == version:
+            return [result]
+    raise InvalidInput.of(
+        "artifact_version", f"The gate {gate} does not block this artifact version."
+    )
 
 
 def _refuse_own(evaluation: Evaluation, findings: list[GateFinding], by: User) -> None:
     if any(by.pk in finding.uploaders for finding in findings):
         raise SelfApproval(
-            "You sent the report that this gate was read from. Somebody else has to accept what it says."
+            "You cannot waive this gate because you uploaded a report that it reads. Ask another user."
         )
-    evaluation.involvement.require_uninvolved(by, "Nobody waives a gate of their own change")
+    evaluation.involvement.require_uninvolved(by, "You cannot waive a gate on your own change")
 
 
 def _what(waiver: Waiver, finding: GateFinding) -> str:

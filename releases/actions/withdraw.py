@@ -1,4 +1,4 @@
-"""Withdraw a change request before it begins."""
+"""Withdraw a change request before its deployment starts."""
 
 from django.db import transaction
 
@@ -14,11 +14,11 @@ from releases.states import Verb
 
 @transaction.atomic(durable=True)
 def withdraw(number: int, *, comment: str = "", by: User) -> ChangeRequest:
-    """Take the change request back.
+    """Withdraw the change request.
 
     Raises:
-        NotPermitted: ``by`` neither asked for it nor may stop deployments here.
-        IllegalTransition: it has begun or ended.
+        NotPermitted: ``by`` is not the requester and may not deploy to the environment.
+        IllegalTransition: the request has started or ended.
     """
     change_request = lock_change_request(number)
     if change_request.requested_by_id != by.pk:

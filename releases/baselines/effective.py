@@ -59,7 +59,7 @@ class EffectivePolicy:
         return layers | ({"": self.own} if self.own else {})
 
     def apply_standard_changes(
-        self, policy: Policy, kind: str, judge: Callable[[Standard], StandardResult]
+        self, policy: Policy, kind: str, classify: Callable[[Standard], StandardResult]
     ) -> tuple[Policy, StandardResult | None]:
         """Return `policy` without the approval rules that a standard change is exempt from, and the result.
 
@@ -67,7 +67,7 @@ class EffectivePolicy:
         reported as standard only if no rule remains.
         """
         results = {
-            name: judge(layer.standard) for name, layer in self._layers.items() if layer.standard
+            name: classify(layer.standard) for name, layer in self._layers.items() if layer.standard
         }
         if not results:
             return policy, None
@@ -78,12 +78,14 @@ class EffectivePolicy:
                 continue
             remaining.append(rules)
             if result is not None and (rules or not self.baselines):
-                against += [f"Baseline {name}: {why}" if name else why for why in result.against]
+                against += [
+                    f"Baseline {name}: {reason}" if name else reason for reason in result.against
+                ]
             elif rules:
                 source = f"The baseline {name}" if name else "The environment's policy"
                 against.append(f"{source} requires approval for every change.")
         if not against and not any(result.is_standard for result in results.values()):
-            against = [why for result in results.values() for why in result.against]
+            against = [reason for result in results.values() for reason in result.against]
         return (
             replace(policy, approvals=combine_rules(remaining)),
             replace(next(iter(results.values())), against=tuple(against)),

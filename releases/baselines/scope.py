@@ -54,8 +54,9 @@ def require_permission_over_gate(gate: str, user: User) -> None:
     """
     if is_baseline_name(gate) and not allowed_portal(user, PortalPermission.EDIT_POLICIES):
         raise NotPermitted(
-            f"The gate {gate} belongs to a baseline policy. Waiving it requires the portal permission "
-            "edit_policies in addition to waive_gate. Fix the cause, or ask a person who has both.",
+            f"The gate {gate} belongs to a baseline policy. Waiving it requires the global "
+            "permission edit_policies in addition to waive_gate. Fix the cause, or ask a user "
+            "who has both.",
             extra={"permission": "edit_policies"},
         )
 

@@ -1,4 +1,4 @@
-"""Whose turn it is in an environment."""
+"""Find the change request that is ahead of another in an environment's queue."""
 
 from datetime import datetime, timedelta
 from typing import Final
@@ -43,4 +43,4 @@ def find_blocker(change_request: ChangeRequest, *, at: datetime) -> int | None:
 
 def describe_blocker(number: int) -> str:
     """Return the reason shown for a request that waits for its turn."""
-    return f"CR-{number} goes first in this environment."
+    return f"CR-{number} is ahead in this environment's queue."

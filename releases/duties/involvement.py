@@ -22,7 +22,7 @@ from releases.models import ChangeKind, ChangeRequest
 
 # Reasons complete the phrase "you …".
 _UPLOADED: Final = "manually uploaded evidence that a gate reads"
-_IS_DELEGATE: Final = "stand in for somebody whose change this is"
+_IS_DELEGATE: Final = "are a delegate of someone involved in this change"
 _IS_PRINCIPAL: Final = (
     "delegated a role to the person who requested this change or created its release"
 )
@@ -68,7 +68,8 @@ class Involvement:
         """Reject a user who is involved now.
 
         Args:
-            rule: the start of the error message, such as "Nobody waives a gate of their own change".
+            rule: the start of the error message, such as "You cannot waive a gate on your own
+                change".
 
         Raises:
             SelfApproval: the user is involved.
@@ -96,8 +97,8 @@ def find_involvement(
         if person not in earlier_approvers or person in authors.known_before
     }
     direct |= _find_trainers(versions)
-    direct[release.sealed_by_id] = "sealed this release"
-    direct[change_request.requested_by_id] = "asked for this change"
+    direct[release.sealed_by_id] = "created this release"
+    direct[change_request.requested_by_id] = "requested this change"
     return Involvement(direct, load_delegations(change_request.project_id), _acts(change_request))
 
 
@@ -105,7 +106,7 @@ def recorded_involvement(change_request: ChangeRequest) -> Involvement:
     """Return who was involved at the last evaluation; for requests that have started deploying."""
     people = change_request.contributors.values_list("person", flat=True)
     return Involvement(
-        dict.fromkeys(people, "had a part in this change"),
+        dict.fromkeys(people, "were involved in this change"),
         load_delegations(change_request.project_id),
         _acts(change_request),
     )
@@ -128,7 +129,7 @@ def require_independent_verifier(change_request: ChangeRequest, user: User) -> N
     environment = change_request.environment
     if environment.protected and change_request.kind != ChangeKind.ROLLBACK:
         recorded_involvement(change_request).require_uninvolved(
-            user, f"{environment.name} is protected, so nobody verifies their own change"
+            user, f"{environment.name} is protected, so you cannot verify your own change"
         )
 
 
@@ -158,7 +159,7 @@ def _find_trainers(versions: Sequence[ArtifactVersion]) -> dict[int, str]:
     by_id = {version.pk: version for version in (*originals, *models)}
     orders = RetrainingRequest.objects.filter(version__artifact_version__in=by_id)
     for person, version_id in orders.values_list("requested_by", "version__artifact_version"):
-        trainers[person] = f"asked for {by_id[version_id]} to be trained"
+        trainers[person] = f"requested the training of {by_id[version_id]}"
     for version in by_id.values():
         trainers[version.registered_by_id] = f"registered the model {version}"
     return trainers

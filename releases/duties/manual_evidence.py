@@ -67,5 +67,7 @@ def without_own_vex(
 
 def _without_suppressions(report: EvidenceSeen) -> EvidenceSeen:
     statements = as_list(report.facts.get("excuses"))
-    kept = [one for one in statements if as_mapping(one).get("status") not in EXCUSING]
-    return replace(report, facts={**report.facts, "excuses": kept})
+    remaining = [
+        statement for statement in statements if as_mapping(statement).get("status") not in EXCUSING
+    ]
+    return replace(report, facts={**report.facts, "excuses": remaining})

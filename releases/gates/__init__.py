@@ -1,4 +1,4 @@
-"""Gates: rules in CEL over evidence, item, release and environment (docs/adr/0005)."""
+"""Gates: CEL rules over evidence, item, release and environment (docs/adr/0005)."""
 
 from releases.gates.evaluate import combine as combine
 from releases.gates.evaluate import evaluate_for_items as evaluate_for_items

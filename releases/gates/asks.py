@@ -1,7 +1,7 @@
-"""What a gate can ask besides a rule in CEL: a comparison, a checklist, fairness between groups.
+"""Gate types other than CEL expressions: model comparison, reproducibility, fairness and licenses.
 
-The names of a threshold are MLflow's (`MetricThreshold`), and so is what they mean. Numbers are decimal:
-a policy writes them as text, and what counts as 0.80 is not a matter of binary fractions.
+Threshold names and semantics follow MLflow's `MetricThreshold`. Numbers are decimals, written as
+strings in a policy, so that 0.80 is exact.
 """
 
 from dataclasses import dataclass
@@ -11,7 +11,7 @@ from typing import Final
 
 
 class NoChampion(StrEnum):
-    """What a comparison says where nothing serves yet."""
+    """What a comparison does when no version is deployed yet."""
 
     BLOCK = "block"
     PASS = "pass"  # noqa: S105 -- a verdict
@@ -19,15 +19,16 @@ class NoChampion(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class MetricThreshold:
-    """What one metric must reach, for the whole or for slices.
+    """The requirement for one metric, overall or per slice.
 
     Attributes:
-        metric: its name, in the metrics report, the MLflow run or the fairness report.
-        greater_is_better: the direction; nothing is guessed in a gate.
-        slice: empty for the whole; ``attribute=value``, with ``*`` and ``?`` as in a shell.
-        threshold: at least (or at most) this.
-        min_absolute_change: better than the champion by so much; negative: worse by at most so much.
-        min_relative_change: the same as a share of the champion's value.
+        metric: the name in the metrics report, the MLflow run or the fairness report.
+        greater_is_better: the direction; gates never infer it.
+        slice: empty for the overall value, or ``attribute=value`` with shell wildcards.
+        threshold: the minimum value, or the maximum if lower is better.
+        min_absolute_change: the required improvement over the champion; if negative, the allowed
+            regression.
+        min_relative_change: the same, as a fraction of the champion's value.
     """
 
     metric: str
@@ -39,20 +40,20 @@ class MetricThreshold:
 
     @property
     def needs_champion(self) -> bool:
-        """Whether it compares with what serves now."""
+        """Whether the requirement is relative to the deployed version."""
         return self.min_absolute_change is not None or self.min_relative_change is not None
 
 
 @dataclass(frozen=True, slots=True)
 class Compare:
-    """The version under review against the one that serves in the environment."""
+    """Compares the requested version (challenger) with the deployed one (champion)."""
 
     metrics: tuple[MetricThreshold, ...]
     no_champion: NoChampion = NoChampion.BLOCK
 
 
 class CheckName(StrEnum):
-    """What makes a training reproducible, one thing each."""
+    """The items of the reproducibility checklist."""
 
     COMMIT = "commit"
     CLEAN_TREE = "clean_tree"
@@ -63,7 +64,7 @@ class CheckName(StrEnum):
 
 
 class Strength(StrEnum):
-    """What the digest of a data set is worth."""
+    """How reliably a digest identifies the content of a dataset."""
 
     WEAK = "weak"
     STRONG = "strong"
@@ -74,14 +75,14 @@ EVERY_CHECK: Final = tuple(CheckName)
 
 @dataclass(frozen=True, slots=True)
 class Reproducibility:
-    """Which points of the checklist must hold, and how strong the digests of the data must be."""
+    """The checks that must pass, and the required strength of dataset digests."""
 
     checks: tuple[CheckName, ...] = EVERY_CHECK
     dataset_strength: Strength = Strength.STRONG
 
 
 class UnknownLicenses(StrEnum):
-    """What to do with components whose licence nobody states, or that SPDX does not list."""
+    """How to treat components whose license is missing or not listed by SPDX."""
 
     BLOCK = "block"
     ALLOW = "allow"
@@ -89,11 +90,11 @@ class UnknownLicenses(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Licenses:
-    """Under which licences the components of an item may be. Names are SPDX ids, with * as in a shell.
+    """The licenses allowed for an item's components, as SPDX IDs with shell wildcards.
 
     Attributes:
-        allow: empty for every licence that SPDX lists and `deny` does not name.
-        excepted: package URLs without a version, of packages that were looked at by people.
+        allow: if empty, every SPDX license that `deny` does not match.
+        excepted: manually reviewed packages, as package URLs without a version.
     """
 
     allow: tuple[str, ...] = ()
@@ -103,7 +104,7 @@ class Licenses:
 
 
 class SmallSlices(StrEnum):
-    """What to do with slices that have fewer than `min_n` cases."""
+    """How to treat slices with fewer than `min_n` cases."""
 
     BLOCK = "block"
     LEAVE_OUT = "leave_out"
@@ -115,7 +116,10 @@ FOUR_FIFTHS: Final = Decimal("0.8")
 
 @dataclass(frozen=True, slots=True)
 class Fairness:
-    """How far the groups of an attribute may be apart. No attributes named: every one in the report."""
+    """The allowed disparity between groups.
+
+    Without `attributes`, all attributes in the report are checked.
+    """
 
     metric: str = "selection_rate"
     min_ratio: Decimal | None = FOUR_FIFTHS

@@ -1,8 +1,8 @@
-"""Champion against challenger: is the version under review good enough, and better by enough.
+"""Champion/challenger gate: check a version's metrics against thresholds and the deployed version.
 
-The meaning of the thresholds is MLflow's: at least (at most) `threshold`; at least the champion's value
-plus (minus) `min_absolute_change`; better by at least `min_relative_change` of the champion's magnitude,
-and where that is zero, better at all.
+The semantics are MLflow's. A value must reach `threshold`, improve on the champion by
+`min_absolute_change`, and improve by `min_relative_change` of the champion's magnitude (by any
+amount, if that is zero).
 """
 
 from collections.abc import Iterator, Sequence
@@ -24,13 +24,13 @@ _WORST_FIRST: Final = (GateVerdict.FAIL, GateVerdict.INCONCLUSIVE, GateVerdict.W
 
 @dataclass(frozen=True, slots=True)
 class Sides:
-    """Both sides of a comparison.
+    """The challenger's and the champion's metrics.
 
     Attributes:
-        champion: what serves now in the environment; None where nothing serves.
-        environment: its name.
-        kind: the kind of evidence that is compared; empty for what measures models.
-        why_not_compared: why changes are not asked for, although something serves; empty if they are.
+        champion: the version deployed in the environment, if any.
+        environment: the environment's name.
+        kind: the evidence kind being compared; empty for model metrics.
+        why_not_compared: why relative requirements are skipped although a champion exists.
     """
 
     challenger: Measures
@@ -48,26 +48,34 @@ class _Said:
     remedy: str = ""
 
 
-def judge_change(gate: Gate, compare: Compare, item: Item, sides: Sides) -> GateOutcome:
-    """Ask the comparison about the item; the worst answer is the answer."""
-    said = [one for threshold in compare.metrics for one in _threshold(threshold, item, sides)]
-    said = [
-        _Said(gate.refusal, one.sentence, one.remedy) if one.verdict == GateVerdict.FAIL else one
-        for one in said
+def judge_change(gate: Gate, compare: Compare, item: Item, inputs: Sides) -> GateOutcome:
+    """Evaluate every threshold for the item and return the worst result."""
+    results = [
+        result for threshold in compare.metrics for result in _threshold(threshold, item, inputs)
     ]
-    if sides.champion is None and any(each.needs_champion for each in compare.metrics):
-        said.append(_no_champion(compare.no_champion, item, sides.environment))
-    elif sides.why_not_compared:
-        said.append(_Said(GateVerdict.PASS, sides.why_not_compared))
+    results = [
+        _Said(gate.refusal, result.sentence, result.remedy)
+        if result.verdict == GateVerdict.FAIL
+        else result
+        for result in results
+    ]
+    if inputs.champion is None and any(metric.needs_champion for metric in compare.metrics):
+        results.append(_no_champion(compare.no_champion, item, inputs.environment))
+    elif inputs.why_not_compared:
+        results.append(_Said(GateVerdict.PASS, inputs.why_not_compared))
     verdict = next(
-        (word for word in _WORST_FIRST if any(one.verdict == word for one in said)),
+        (
+            candidate
+            for candidate in _WORST_FIRST
+            if any(result.verdict == candidate for result in results)
+        ),
         GateVerdict.PASS,
     )
-    deciding = [one for one in said if one.verdict != GateVerdict.PASS] or said
-    remedies = [one.remedy for one in deciding if one.remedy]
+    deciding = [result for result in results if result.verdict != GateVerdict.PASS] or results
+    remedies = [result.remedy for result in deciding if result.remedy]
     return GateOutcome(
         verdict,
-        f"{item}: {' '.join(dict.fromkeys(one.sentence for one in deciding))}",
+        f"{item}: {' '.join(dict.fromkeys(result.sentence for result in deciding))}",
         (gate.satisfied_by or " ".join(dict.fromkeys(remedies)))
         if verdict != GateVerdict.PASS
         else "",
@@ -75,88 +83,100 @@ def judge_change(gate: Gate, compare: Compare, item: Item, sides: Sides) -> Gate
 
 
 def _no_champion(choice: NoChampion, item: Item, environment: str) -> _Said:
-    nothing = f"No version of {item.artifact} serves in {environment} yet"
+    prefix = f"No version of {item.artifact} is deployed in {environment} yet"
     if choice is NoChampion.PASS:
         return _Said(
             GateVerdict.PASS,
-            f"{nothing}, so there is nothing to compare with; the policy allows it.",
+            f"{prefix}, so there is nothing to compare with; the policy allows it.",
         )
     return _Said(
         GateVerdict.INCONCLUSIVE,
-        f"{nothing}, so there is nothing to compare with.",
-        'For a first deployment, use a policy whose gate says "no_champion": "pass".',
+        f"{prefix}, so there is nothing to compare with.",
+        'For a first deployment, set "no_champion": "pass" on the gate.',
     )
 
 
-def _threshold(threshold: MetricThreshold, item: Item, sides: Sides) -> Iterator[_Said]:
-    keys = _keys(threshold, sides)
+def _threshold(threshold: MetricThreshold, item: Item, inputs: Sides) -> Iterator[_Said]:
+    keys = _keys(threshold, inputs)
     unmeasured = [
-        slice_ for _, slice_ in keys if not sides.challenger.get((threshold.metric, slice_))
+        slice_ for _, slice_ in keys if not inputs.challenger.get((threshold.metric, slice_))
     ]
     if unmeasured or not keys:
-        yield _missing(threshold, item, unmeasured or [threshold.slice], sides.kind)
+        yield _missing(threshold, item, unmeasured or [threshold.slice], inputs.kind)
     for key in keys:
-        yield from _ask(threshold, key, item, sides)
+        yield from _ask(threshold, key, item, inputs)
 
 
-def _keys(threshold: MetricThreshold, sides: Sides) -> list[Key]:
-    """Return the metric itself, or every slice of either side that the pattern means."""
+def _keys(threshold: MetricThreshold, inputs: Sides) -> list[Key]:
+    """Return the metric's key, or the keys of all slices on either side that match the pattern."""
     if "*" not in threshold.slice and "?" not in threshold.slice:
         return [(threshold.metric, threshold.slice)]
-    theirs = sides.champion_measures if _compares(threshold, sides) else Measures()
-    found = dict.fromkeys([*sides.challenger, *theirs])
+    champion_values = inputs.champion_measures if _compares(threshold, inputs) else Measures()
+    all_keys = dict.fromkeys([*inputs.challenger, *champion_values])
     return sorted(
         (metric, slice_)
-        for metric, slice_ in found
+        for metric, slice_ in all_keys
         if metric == threshold.metric and slice_ and fnmatchcase(slice_, threshold.slice)
     )
 
 
-def _compares(threshold: MetricThreshold, sides: Sides) -> bool:
-    has_champion = sides.champion is not None and not sides.why_not_compared
+def _compares(threshold: MetricThreshold, inputs: Sides) -> bool:
+    has_champion = inputs.champion is not None and not inputs.why_not_compared
     return threshold.needs_champion and has_champion
 
 
-def _ask(threshold: MetricThreshold, key: Key, item: Item, sides: Sides) -> Iterator[_Said]:
-    theirs = sides.champion_measures if _compares(threshold, sides) else Measures()
-    for ours, champions in pairs_of(sides.challenger, theirs, key):
-        if ours is not None:  # else said of all slices together
-            yield from _ask_one(threshold, ours, champions, item, sides)
+def _ask(threshold: MetricThreshold, key: Key, item: Item, inputs: Sides) -> Iterator[_Said]:
+    champion_values = inputs.champion_measures if _compares(threshold, inputs) else Measures()
+    for measurement, champion_measurement in pairs_of(inputs.challenger, champion_values, key):
+        if measurement is not None:  # missing values are reported once for all slices
+            yield from _ask_one(threshold, measurement, champion_measurement, item, inputs)
 
 
 def _ask_one(
-    threshold: MetricThreshold, ours: Measure, champions: Measure | None, item: Item, sides: Sides
+    threshold: MetricThreshold,
+    measurement: Measure,
+    champion_measurement: Measure | None,
+    item: Item,
+    inputs: Sides,
 ) -> Iterator[_Said]:
-    if ours.value is None:
-        yield _no_number(ours, item)
+    if measurement.value is None:
+        yield _no_number(measurement, item)
         return
     if threshold.threshold is not None:
-        yield _bounded(threshold, ours, ours.value, threshold.threshold, "the rule")
-    if _compares(threshold, sides) and sides.champion is not None:
-        yield from _changes(threshold, ours, champions, sides.champion, sides.kind)
+        yield _bounded(
+            threshold, measurement, measurement.value, threshold.threshold, "the requirement"
+        )
+    if _compares(threshold, inputs) and inputs.champion is not None:
+        yield from _changes(
+            threshold, measurement, champion_measurement, inputs.champion, inputs.kind
+        )
 
 
 def _changes(
-    threshold: MetricThreshold, ours: Measure, champions: Measure | None, champion: Item, kind: str
+    threshold: MetricThreshold,
+    measurement: Measure,
+    champion_measurement: Measure | None,
+    champion: Item,
+    kind: str,
 ) -> Iterator[_Said]:
-    if champions is None:
+    if champion_measurement is None:
         yield _Said(
             GateVerdict.INCONCLUSIVE,
-            f"The champion {champion} has no {ours.name}, so nothing can be compared.",
+            f"The champion {champion} has no {measurement.name}, so nothing can be compared.",
             sentences.upload(kind, champion)
             if kind
-            else f"Measure {champion} on the same data and upload its {ours.metric}"
-            f"{' in a fairness report' if ours.slice else ' as evidence of kind metrics'}.",
+            else f"Measure {champion} on the same data and upload its {measurement.metric}"
+            f"{' in a fairness report' if measurement.slice else ' as evidence of kind metrics'}.",
         )
         return
-    if champions.value is None:
-        yield _no_number(champions, champion)
+    if champion_measurement.value is None:
+        yield _no_number(champion_measurement, champion)
         return
-    if ours.value is None:
+    if measurement.value is None:
         return
-    for bound, wanted in _bounds(threshold, champions.value):
-        against = f"{champion} has {plain(champions.value)}; {wanted}"
-        yield _bounded(threshold, ours, ours.value, bound, against)
+    for bound, requirement in _bounds(threshold, champion_measurement.value):
+        against = f"{champion} has {plain(champion_measurement.value)}; {requirement}"
+        yield _bounded(threshold, measurement, measurement.value, bound, against)
 
 
 def _bounds(threshold: MetricThreshold, base: Decimal) -> Iterator[tuple[Decimal, str]]:
@@ -164,49 +184,53 @@ def _bounds(threshold: MetricThreshold, base: Decimal) -> Iterator[tuple[Decimal
     change = threshold.min_absolute_change
     if change is not None:
         yield base + sign * change, _wanted(plain(abs(change)), change)
-    share = threshold.min_relative_change
-    if share is not None:
-        step = abs(base) * share if base else (_BETTER_AT_ALL if share > 0 else Decimal(0))
-        yield base + sign * step, _wanted(f"{plain(abs(share) * 100)} %", share)
+    fraction = threshold.min_relative_change
+    if fraction is not None:
+        step = abs(base) * fraction if base else (_BETTER_AT_ALL if fraction > 0 else Decimal(0))
+        yield base + sign * step, _wanted(f"{plain(abs(fraction) * 100)} %", fraction)
 
 
 def _wanted(amount: str, change: Decimal) -> str:
     if change > 0:
-        return f"wanted: better by at least {amount}"
-    return f"wanted: worse by at most {amount}" if change else "wanted: not worse"
+        return f"required: better by at least {amount}"
+    return f"required: worse by at most {amount}" if change else "required: not worse"
 
 
 def _bounded(
-    threshold: MetricThreshold, ours: Measure, value: Decimal, bound: Decimal, against: str
+    threshold: MetricThreshold, measurement: Measure, value: Decimal, bound: Decimal, against: str
 ) -> _Said:
-    least = "at least" if threshold.greater_is_better else "at most"
-    holds = value >= bound if threshold.greater_is_better else value <= bound
-    rule = f"{against} is {least} {plain(bound)}" if against == "the rule" else against
-    sentence = f"{ours.name} is {plain(value)}, {rule}."
-    if holds:
+    operator = "at least" if threshold.greater_is_better else "at most"
+    passes = value >= bound if threshold.greater_is_better else value <= bound
+    rule = f"{against} is {operator} {plain(bound)}" if against == "the requirement" else against
+    sentence = f"{measurement.name} is {plain(value)}, {rule}."
+    if passes:
         return _Said(GateVerdict.PASS, sentence)
-    remedy = f"A version whose {ours.name} is {least} {plain(bound)} satisfies this."
+    remedy = f"Use a version whose {measurement.name} is {operator} {plain(bound)}."
     return _Said(GateVerdict.FAIL, sentence, remedy)
 
 
 def _missing(threshold: MetricThreshold, item: Item, slices: Sequence[str], kind: str) -> _Said:
-    """Say what the policy asks for and nobody measured; the slice "" is the whole."""
+    """Report a required metric that has no value. The slice "" is the overall value."""
     metric = threshold.metric
     if kind:
-        said = f"Nobody measured {metric}."
-        return _Said(GateVerdict.INCONCLUSIVE, said, sentences.upload(kind, item))
+        message = f"No value was reported for {metric}."
+        return _Said(GateVerdict.INCONCLUSIVE, message, sentences.upload(kind, item))
     if slices == [""]:
-        name, how, logged = metric, "Upload it as evidence of kind metrics", f"the metric {metric}"
+        name, upload_hint, logged = (
+            metric,
+            "Upload it as evidence of kind metrics",
+            f"the metric {metric}",
+        )
     else:
         several = len(slices) > 1
         name = f"{metric} for {', '.join(slices)}"
-        how = f"Upload a fairness report with {'those slices' if several else 'that slice'}"
-        metrics = ", ".join(f"{metric}__{each}" for each in slices)
+        upload_hint = f"Upload a fairness report with {'those slices' if several else 'that slice'}"
+        metrics = ", ".join(f"{metric}__{name_of_slice}" for name_of_slice in slices)
         logged = f"the metric{'s' if several else ''} {metrics}"
     return _Said(
         GateVerdict.INCONCLUSIVE,
-        f"Nobody measured {name}.",
-        f"{how} for {item}, or log {logged} in its MLflow run before it is registered.",
+        f"No value was reported for {name}.",
+        f"{upload_hint} for {item}, or log {logged} in its MLflow run before it is registered.",
     )
 
 
@@ -219,7 +243,7 @@ def _no_number(measure: Measure, item: Item) -> _Said:
 
 
 def plain(value: Decimal) -> str:
-    """Return a number as people write it: no exponent, no zeros at the end, six places at most."""
+    """Format a number without exponent or trailing zeros, rounded to six decimal places."""
     rounded = round(value, 6) if abs(value) >= Decimal("0.000001") else value
     text = f"{rounded:f}"
     return text.rstrip("0").rstrip(".") if "." in text else text

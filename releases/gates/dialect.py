@@ -1,14 +1,14 @@
-"""Our dialect of CEL: the standard library, but numbers are numbers.
+"""The CEL environment for gates: the standard library, with int and double made interchangeable.
 
-CEL keeps int and double apart: `evidence.coverage + 1` is an error when coverage is 80.5, and
-`evidence.failed / evidence.tests` is 0 for 50 of 100 failed, which would let a bad release
-through. So facts become doubles before they are read (`releases.gates.engine`), arithmetic and
-comparison are declared for every mix of int and double, and dividing two int literals, the one
-place where a fraction could still vanish, does not compile.
+CEL keeps the two apart: `evidence.coverage + 1` is an error when coverage is 80.5, and
+`evidence.failed / evidence.tests` is 0 for 50 failures in 100 tests, which would pass a bad
+release. Facts are therefore converted to doubles (`releases.gates.engine`), arithmetic and
+comparison are declared for every mix of int and double, and dividing two int literals does not
+compile.
 
-Dividing by zero is an error here. The engine would make infinity or NaN of it, and every
-comparison with NaN is false, so that `!(evidence.failed / evidence.tests > 0.05)` would hold for
-a report without tests. `NONZERO` is what the engine wraps around divisors.
+Division by zero is an error. CEL would return infinity or NaN, and every comparison with NaN is
+false, so `!(evidence.failed / evidence.tests > 0.05)` would pass for a report without tests. The
+engine wraps each divisor in `NONZERO`.
 """
 
 import json
@@ -19,10 +19,10 @@ from typing import Any, Final
 
 from cel_expr_python import cel
 
-#: What an expression may name.
+# The variables available to expressions.
 VARIABLES: Final = ("evidence", "item", "release", "environment", "card")
 
-#: A function no policy calls by itself.
+# An internal function that policies may not call.
 NONZERO: Final = "gatehouse_nonzero"
 
 _PAIRS: Final = (("int", "double"), ("double", "int"))
@@ -31,7 +31,7 @@ _DOUBLE: Final = ("double", "double")
 _STAMP: Final = "google.protobuf.Timestamp"
 _SPAN: Final = "google.protobuf.Duration"
 
-#: Operator → Python's, for the mixes that the engine itself cannot add up.
+# CEL operator → Python implementation, for the mixed types that CEL does not support.
 _ARITHMETIC: Final[Mapping[str, tuple[str, Callable[[float, float], float]]]] = {
     "_+_": ("add", operator.add),
     "_-_": ("subtract", operator.sub),
@@ -55,7 +55,7 @@ _ORDERED: Final = ("string", "bool", "bytes", _STAMP, _SPAN)
 
 
 def new_environment() -> Any:
-    """Return a CEL environment of this dialect."""
+    """Return a CEL environment with these overloads."""
     functions = [_arithmetic(name) for name in _ARITHMETIC]
     functions += [_comparison(name) for name in _COMPARISONS]
     functions += [_equality(name) for name in _EQUALITIES]
@@ -72,8 +72,8 @@ def new_environment() -> Any:
 
 def _implementations() -> dict[str, Callable[..., float]]:
     mixes: dict[str, Callable[..., float]] = {
-        f"{word}_{left}_{right}": python
-        for word, python in _ARITHMETIC.values()
+        f"{operation}_{left}_{right}": implementation
+        for operation, implementation in _ARITHMETIC.values()
         for left, right in _PAIRS
     }
     return mixes | {
@@ -98,11 +98,11 @@ def _nonzero() -> dict[str, Any]:
 
 
 def _arithmetic(name: str) -> dict[str, Any]:
-    word, _ = _ARITHMETIC[name]
+    operation, _ = _ARITHMETIC[name]
     kinds = [(*_DOUBLE, "double"), *((*pair, "double") for pair in _PAIRS), *_OWN.get(name, ())]
     if name != "_/_":
         kinds.append((*_INT, "int"))
-    overloads = [_overload(word, left, right, result) for left, right, result in kinds]
+    overloads = [_overload(operation, left, right, result) for left, right, result in kinds]
     if name == "_+_":
         overloads.append(_generic("add_list", _LIST, _LIST))
     return {"name": name, "overloads": overloads}
@@ -123,9 +123,9 @@ _ANYTHING: Final[Mapping[str, Any]] = {"type_name": "A", "is_type_param": True}
 _LIST: Final[Mapping[str, Any]] = {"type_name": "list", "params": [_ANYTHING]}
 
 
-def _overload(word: str, left: str, right: str, result: str) -> dict[str, Any]:
+def _overload(operation: str, left: str, right: str, result: str) -> dict[str, Any]:
     return {
-        "id": f"{word}_{left}_{right}",
+        "id": f"{operation}_{left}_{right}",
         "args": [{"type_name": left}, {"type_name": right}],
         "return": {"type_name": result},
     }

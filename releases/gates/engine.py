@@ -1,11 +1,10 @@
-"""The CEL engine behind two calls: compile a rule, ask it about values.
+"""Compile and evaluate CEL rules.
 
-Traps of the engine that this module closes, each held by a test:
-
-- a run-time error comes back as a *value*, of type ERROR and truthy: only BOOL and True is yes;
-- some errors (the iteration budget, text that is not Unicode) are raised instead;
-- NaN makes `!(x > 1)` true: numbers that are not finite never get in, and no division makes one;
-- int and double do not mix: see `releases.gates.dialect`.
+This module guards against these pitfalls of the CEL library, each covered by a test:
+- A runtime error is returned as a truthy *value* of type ERROR. Only the BOOL true passes.
+- Some errors (iteration budget, invalid Unicode) are raised instead.
+- NaN makes `!(x > 1)` true. Non-finite numbers are rejected, and no division produces one.
+- int and double do not mix; see `releases.gates.dialect`.
 """
 
 import math
@@ -22,7 +21,7 @@ from releases.gates.dialect import NONZERO, VARIABLES, new_environment
 from releases.gates.references import members_read
 from releases.gates.tokens import operand_end, tokens_of
 
-#: Characters. Longer rules are not readable by the people who sign.
+# In characters. Approvers cannot be expected to read longer rules.
 LONGEST_RULE: Final = 2000
 _DEEPEST_FACTS: Final = 32
 _POSITION: Final = re.compile(r"ERROR: <input>:(?P<line>\d+):(?P<column>\d+): (?P<said>[^\n]*)")
@@ -31,7 +30,7 @@ _ERRORS: Final = (RuntimeError, ValueError, TypeError, OverflowError)
 
 
 class DoesNotCompile(ValueError):
-    """An expression that is no rule. `sentence` has the position where there is one."""
+    """The expression is invalid. The message includes the position, if known."""
 
     def __init__(
         self, sentence: str, *, line: int | None = None, column: int | None = None
@@ -43,7 +42,7 @@ class DoesNotCompile(ValueError):
 
 
 class CouldNotAnswer(Exception):
-    """A rule that gave no yes or no. `said` is what the engine said."""
+    """The rule returned neither true nor false. Carries the CEL library's message."""
 
     def __init__(self, said: str) -> None:
         super().__init__(said)
@@ -51,7 +50,7 @@ class CouldNotAnswer(Exception):
 
 
 class NotYesOrNo(CouldNotAnswer):
-    """The rule gave a value that is neither true nor false; `said` is its type."""
+    """The rule returned a non-boolean value. The message is the name of its type."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +58,8 @@ class Rule:
     """A compiled expression.
 
     Attributes:
-        reads: what it names of each variable, or None for all of it: facts may list hundreds of findings.
+        reads: the fields used of each variable, or None for all. Only these are converted, because
+            facts may list hundreds of findings.
     """
 
     expression: str
@@ -67,7 +67,7 @@ class Rule:
     reads: Mapping[str, frozenset[str] | None]
 
     def holds(self, variables: Mapping[str, Json]) -> bool:
-        """Say whether the rule holds; raise CouldNotAnswer for everything but a yes or no."""
+        """Evaluate the rule; raise RuleEvaluationError unless the result is a boolean."""
         try:
             data = {
                 name: _to_cel_only(members, variables[name])
@@ -77,28 +77,30 @@ class Rule:
             value = self.program.eval(data=data)
         except _ERRORS as error:
             raise CouldNotAnswer(_plain(str(error))) from error
-        kind, answer = value.type(), value.value()
+        kind, result = value.type(), value.value()
         if kind == cel.Type.BOOL:
-            return answer is True
+            return result is True
         if kind == cel.Type.ERROR:
-            raise CouldNotAnswer(_plain(str(answer)))
+            raise CouldNotAnswer(_plain(str(result)))
         raise NotYesOrNo(kind.name().lower())
 
 
 @lru_cache(maxsize=1024)
 def compile_rule(expression: str) -> Rule:
-    """Compile `expression`; raise DoesNotCompile when it is wrong or cannot give yes or no."""
+    """Compile `expression`; raise RuleCompileError if it is invalid or cannot return a boolean."""
     if len(expression) > LONGEST_RULE:
         raise DoesNotCompile(f"The expression is longer than {LONGEST_RULE} characters.")
     if any(token.text == NONZERO for token in tokens_of(expression)):
-        raise DoesNotCompile(f"{NONZERO} is not a function for rules.")
-    answer = _compile(expression).return_type()
-    if answer not in (cel.Type.BOOL, cel.Type.DYN):
+        raise DoesNotCompile(f"{NONZERO} is an internal function and cannot be used in rules.")
+    result = _compile(expression).return_type()
+    if result not in (cel.Type.BOOL, cel.Type.DYN):
         raise DoesNotCompile(
-            f"The expression gives {_kind(answer)}, but a gate asks for true or false."
+            f"The expression returns {_kind(result)}, but a gate requires true or false."
         )
-    named = {name: members_read(expression, name) for name in VARIABLES}
-    reads = {name: members for name, members in named.items() if members is None or members}
+    fields_by_variable = {name: members_read(expression, name) for name in VARIABLES}
+    reads = {
+        name: members for name, members in fields_by_variable.items() if members is None or members
+    }
     return Rule(expression, _compile(_guard_divisors(expression)), reads)
 
 
@@ -123,45 +125,45 @@ def _guard_divisors(expression: str) -> str:
             last = tokens[operand_end(tokens, index + 1) - 1]
             insertions += [(token.end, 0, f" {NONZERO}("), (last.end, 1, ")")]
     guarded = expression
-    for where, _, text in sorted(insertions, reverse=True):
-        guarded = guarded[:where] + text + guarded[where:]
+    for offset, _, text in sorted(insertions, reverse=True):
+        guarded = guarded[:offset] + text + guarded[offset:]
     return guarded
 
 
 def _does_not_compile(message: str) -> DoesNotCompile:
-    found = _POSITION.search(message)
-    if found is None:
+    match = _POSITION.search(message)
+    if match is None:
         if "recursion limit" in message:
             return DoesNotCompile("The expression is nested too deeply.")
-        return DoesNotCompile(f"The expression cannot be read: {_plain(message)}.")
-    line, column = int(found["line"]), int(found["column"])
-    said = _CODE.sub("", found["said"]).replace(" (in container '')", "")
+        return DoesNotCompile(f"The expression cannot be parsed: {_plain(message)}.")
+    line, column = int(match["line"]), int(match["column"])
+    detail = _CODE.sub("", match["said"]).replace(" (in container '')", "")
     return DoesNotCompile(
-        f"The expression is wrong at line {line}, column {column}: {_readable(said)}.",
+        f"The expression is invalid at line {line}, column {column}: {_readable(detail)}.",
         line=line,
         column=column,
     )
 
 
-def _readable(said: str) -> str:
-    if match := re.match(r"undeclared reference to '(.*)'", said):
+def _readable(detail: str) -> str:
+    if match := re.match(r"undeclared reference to '(.*)'", detail):
         root = match[1].partition(".")[0]
-        return f"there is nothing named {root} (there are {', '.join(VARIABLES)})"
-    if match := re.match(r"found no matching overload for '(.*)' applied to '\((.*)\)'", said):
-        return f"{match[1].strip('_').replace('_', ' ')} does not work on {match[2]}{_hint(said)}"
-    said = said.removeprefix("Syntax error: ")
-    return re.sub(r" expecting \{.*\}?$", "", said).replace("'<EOF>'", "the end")
+        return f"unknown variable {root} (available: {', '.join(VARIABLES)})"
+    if match := re.match(r"found no matching overload for '(.*)' applied to '\((.*)\)'", detail):
+        return f"{match[1].strip('_').replace('_', ' ')} cannot be applied to {match[2]}{_hint(detail)}"
+    detail = detail.removeprefix("Syntax error: ")
+    return re.sub(r" expecting \{.*\}?$", "", detail).replace("'<EOF>'", "the end")
 
 
-def _hint(said: str) -> str:
-    if "'_/_' applied to '(int, int)'" in said:
+def _hint(detail: str) -> str:
+    if "'_/_' applied to '(int, int)'" in detail:
         return "; write one of them with a decimal point"
     return ""
 
 
-def _kind(answer: Any) -> str:
-    name = str(answer.name()).lower()
-    return {"int": "a number", "double": "a number", "string": "a text"}.get(name, f"a {name}")
+def _kind(result: Any) -> str:
+    name = str(result.name()).lower()
+    return {"int": "a number", "double": "a number", "string": "a string"}.get(name, f"a {name}")
 
 
 def _plain(message: str) -> str:
@@ -190,4 +192,4 @@ def _to_cel(value: Json, depth: int) -> Any:
             return {str(key): _to_cel(child, depth + 1) for key, child in value.items()}
         case list() | tuple():
             return [_to_cel(child, depth + 1) for child in value]
-    raise TypeError(f"a {type(value).__name__} cannot be a fact")
+    raise TypeError(f"facts cannot contain a {type(value).__name__}")

@@ -1,4 +1,4 @@
-"""One gate, one item, one answer. Whatever is not a yes is said, and none of it is a pass."""
+"""Evaluate one gate on one item. Errors and missing evidence never count as a pass."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
@@ -27,7 +27,7 @@ from releases.outcomes import EvidenceOutcome, GateVerdict
 from releases.parsers.known import kind_named
 from releases.parsers.port import Facts
 
-#: A definite no says most; then what could not be told; a warning does not block.
+# Verdicts in order of precedence. A warning does not block.
 _WORST_FIRST: Final = (
     GateVerdict.FAIL,
     GateVerdict.ERROR,
@@ -45,27 +45,27 @@ def evaluate_gate(
     now: datetime,
     card: CardSeen | None = None,
 ) -> GateOutcome:
-    """Ask `gate` about `item`. `evidence` is the newest of the gate's kind, `card` its model card, or None.
+    """Evaluate `gate` on `item`, given its newest report of the gate's kind and its model card, if any.
 
-    Raises ValueError when the evidence is of another kind: that would be a lie in the record.
+    Raises ValueError if the evidence is of another kind.
     """
     if gate.evidence is not None:
-        answer = unfit(gate, gate.evidence, item, evidence, now)
-        if answer is not None:
-            return answer
+        result = unfit(gate, gate.evidence, item, evidence, now)
+        if result is not None:
+            return result
     if gate.fairness is not None:
         return judge_fairness(gate, gate.fairness, item, {} if evidence is None else evidence.facts)
     if gate.licenses is not None:
         return judge_licenses(gate, gate.licenses, item, {} if evidence is None else evidence.facts)
     report = evidence if gate.evidence else None
     names = _names_read(gate.expression)
-    facts, remark = _facts_for(report, names)
+    facts, note = _facts_for(report, names)
     variables = _variables(item, facts, context)
     if not reads(gate.expression, "card"):
-        answer = _ask(gate, item, variables)
-        return replace(answer, sentence=f"{answer.sentence} {remark}") if remark else answer
+        result = _ask(gate, item, variables)
+        return replace(result, sentence=f"{result.sentence} {note}") if note else result
     if card is None:
-        # Before anything is asked: `card.risk_tier != "high"` must not hold for a card that is not there.
+        # Checked first, so that `card.risk_tier != "high"` cannot pass without a card.
         return GateOutcome(GateVerdict.INCONCLUSIVE, *sentences.no_card(gate, item))
     return _with_card(gate, card, _ask(gate, item, {**variables, "card": card.facts}))
 
@@ -76,33 +76,33 @@ def evaluate_for_items(
     context: Context,
     now: datetime,
 ) -> GateOutcome:
-    """Ask `gate` about every item of a release it applies to; the worst answer is the answer.
+    """Evaluate `gate` on every item it applies to and return the worst result.
 
-    A gate that applies to none of them passes and says so. Raises ValueError without any item.
+    A gate that applies to no item passes. Raises ValueError if `items` is empty.
     """
     if not items:
-        raise ValueError("A release without items cannot be judged.")
-    concerned = [(item, seen) for item, seen in items if gate.applies_to.includes(item)]
-    if not concerned:
-        return GateOutcome(GateVerdict.PASS, "This gate applies to no item of the release.")
-    return combine(evaluate_gate(gate, item, seen, context, now) for item, seen in concerned)
+        raise ValueError("Cannot evaluate a release without items.")
+    applicable = [(item, report) for item, report in items if gate.applies_to.includes(item)]
+    if not applicable:
+        return GateOutcome(GateVerdict.PASS, "This gate does not apply to any item in the release.")
+    return combine(evaluate_gate(gate, item, report, context, now) for item, report in applicable)
 
 
 def combine(outcomes: Iterable[GateOutcome]) -> GateOutcome:
-    """Return the worst of at least one outcome, with the sentences of all that are no pass."""
-    ordered = sorted(outcomes, key=lambda one: _WORST_FIRST.index(one.outcome))
-    deciding = [one for one in ordered if one.outcome != GateVerdict.PASS] or ordered
+    """Return the worst of one or more outcomes, with the messages of all that did not pass."""
+    ordered = sorted(outcomes, key=lambda result: _WORST_FIRST.index(result.outcome))
+    deciding = [result for result in ordered if result.outcome != GateVerdict.PASS] or ordered
     return GateOutcome(
         ordered[0].outcome,
-        " ".join(dict.fromkeys(one.sentence for one in deciding)),
-        " ".join(dict.fromkeys(one.satisfied_by for one in deciding if one.satisfied_by)),
-        merge_violations(one.violations for one in deciding),
+        " ".join(dict.fromkeys(result.sentence for result in deciding)),
+        " ".join(dict.fromkeys(result.satisfied_by for result in deciding if result.satisfied_by)),
+        merge_violations(result.violations for result in deciding),
     )
 
 
 @lru_cache(maxsize=1024)
 def _names_read(expression: str) -> frozenset[str]:
-    """Return which facts of the evidence a rule reads."""
+    """Return the names of the evidence facts that a rule reads."""
     return frozenset(
         str(reference.steps[0])
         for reference in references_of(expression)
@@ -111,7 +111,7 @@ def _names_read(expression: str) -> frozenset[str]:
 
 
 def _facts_for(report: EvidenceSeen | None, names: frozenset[str]) -> tuple[Facts, str]:
-    """Return the facts for a rule that reads these names, and what has to be said beside its answer."""
+    """Return the facts for a rule that reads these names, and a note to add to its message."""
     if report is None:
         return {}, ""
     kind = kind_named(report.kind)
@@ -119,22 +119,22 @@ def _facts_for(report: EvidenceSeen | None, names: frozenset[str]) -> tuple[Fact
     return {**facts, "signed_by": list(report.signed_by)}, kind.remark(report.facts, names)
 
 
-def _with_card(gate: Gate, card: CardSeen, answer: GateOutcome) -> GateOutcome:
-    """Say what is wrong with the card in words, where the rule does not hold."""
-    if answer.outcome == GateVerdict.PASS or not card.sentence:
-        return answer
-    wanted = gate.satisfied_by or card.remedy or answer.satisfied_by
-    return replace(answer, sentence=f"{answer.sentence} {card.sentence}", satisfied_by=wanted)
+def _with_card(gate: Gate, card: CardSeen, result: GateOutcome) -> GateOutcome:
+    """Append the model card's problem to a result that did not pass."""
+    if result.outcome == GateVerdict.PASS or not card.sentence:
+        return result
+    remedy = gate.satisfied_by or card.remedy or result.satisfied_by
+    return replace(result, sentence=f"{result.sentence} {card.sentence}", satisfied_by=remedy)
 
 
 def unfit(
     gate: Gate, kind: str, item: Item, evidence: EvidenceSeen | None, now: datetime
 ) -> GateOutcome | None:
-    """Return the answer where there is no evidence that the rule could read."""
-    why = _why_unfit(gate, kind, item, evidence, now)
-    if why is None:
+    """Return a blocking result if the report is missing, expired or unusable; otherwise None."""
+    problem = _why_unfit(gate, kind, item, evidence, now)
+    if problem is None:
         return None
-    verdict, sentence = why
+    verdict, sentence = problem
     # Nobody has assessed the content of an unusable report, so a waiver applies to this one only.
     details = {sentence: 1, UNLISTED: 1} if evidence else {}
     return GateOutcome(verdict, sentence, sentences.upload(kind, item), details)
@@ -161,17 +161,17 @@ def _says_nothing(
     gate: Gate, kind: str, item: Item, evidence: EvidenceSeen
 ) -> tuple[GateVerdict, str] | None:
     if evidence.outcome == EvidenceOutcome.ERROR:
-        verdict, says = GateVerdict.ERROR, "reports an error"
+        verdict, status = GateVerdict.ERROR, "reports an error"
     elif (
         evidence.outcome == EvidenceOutcome.INCONCLUSIVE
         and gate.on_inconclusive is not OnInconclusive.READ
     ):
-        verdict, says = GateVerdict.INCONCLUSIVE, "is inconclusive"
+        verdict, status = GateVerdict.INCONCLUSIVE, "is inconclusive"
     else:
         return None
-    about = sentences.the_report(kind, item, evidence.name)
+    subject = sentences.the_report(kind, item, evidence.name)
     summary = f" {evidence.summary}" if evidence.summary else ""
-    return verdict, f"{about} {says}.{summary}"
+    return verdict, f"{subject} {status}.{summary}"
 
 
 def _variables(item: Item, facts: Facts, context: Context) -> dict[str, Json]:
@@ -197,7 +197,7 @@ def _ask(gate: Gate, item: Item, variables: Mapping[str, Json]) -> GateOutcome:
             return GateOutcome(GateVerdict.PASS, sentence)
     except DoesNotCompile as error:
         verdict = GateVerdict.ERROR
-        sentence = f"The rule of gate {gate.name} is no rule. {error.sentence}"
+        sentence = f"The expression of the gate {gate.name} is invalid. {error.sentence}"
     except CouldNotAnswer as error:
         verdict = GateVerdict.ERROR
         sentence = f"{item}: {sentences.could_not_answer(error, gate.expression, variables)}"

@@ -1,7 +1,8 @@
-"""Which of a scanner's findings somebody with the right to do so has excused (VEX).
+"""Suppress vulnerability findings with VEX statements.
 
-How a statement is applied follows `openvex/go-vex` and Trivy (`pkg/vex`), and is stricter where they differ:
-a statement about a whole image has to name its digest, and of authors who disagree the worse answer counts.
+Matching follows `openvex/go-vex` and Trivy (`pkg/vex`), and the stricter of the two where they
+differ: a statement about a whole image must name its digest, and if authors disagree, the finding
+counts.
 """
 
 from collections import defaultdict
@@ -25,9 +26,10 @@ _NAMED: Final = 5
 
 @dataclass(frozen=True, slots=True)
 class Excused:
-    """A finding that does not count, and why.
+    """A suppressed finding and the VEX statement that suppresses it.
 
-    Whose word that is stands in the report: sentences of gates go into the log, where no names of people are.
+    The text omits the statement's author, because gate messages enter the audit log, which has no
+    personal names.
     """
 
     finding: Facts
@@ -42,50 +44,51 @@ class Excused:
 def without_excused(
     report: EvidenceSeen, statements: Sequence[Facts], item: Item
 ) -> tuple[EvidenceSeen, list[Excused]]:
-    """Return the report without what is excused, and what that is.
+    """Return the report without its suppressed findings, and those findings.
 
-    Only findings that the report lists can go. The worst are listed, so that a count is never too low.
+    Only listed findings can be suppressed. Reports list the most severe ones, so counts are never
+    too low.
     """
-    excused: list[Excused] = []
-    left: list[Json] = []
+    suppressed: list[Excused] = []
+    remaining: list[Json] = []
     for finding in as_list(report.facts.get("findings")):
-        found = excuse_for(as_mapping(finding), statements, item)
-        if found is None:
-            left.append(finding)
+        statement = excuse_for(as_mapping(finding), statements, item)
+        if statement is None:
+            remaining.append(finding)
         else:
-            excused.append(Excused(as_mapping(finding), found))
-    facts = {**report.facts, "findings": left, "excused": len(excused)}
+            suppressed.append(Excused(as_mapping(finding), statement))
+    facts = {**report.facts, "findings": remaining, "excused": len(suppressed)}
     fixable = dict(as_mapping(facts.get("fixable")))
-    for each in excused:
-        severity = str(each.finding["severity"])
+    for suppression in suppressed:
+        severity = str(suppression.finding["severity"])
         _take_one(facts, severity)
         _take_one(facts, "total")
         if not facts.get(severity):
-            fixable[severity] = 0  # also where the format does not say what has a fix
-        elif each.finding.get("fixed_in"):
+            fixable[severity] = 0  # also for formats that do not report fixes
+        elif suppression.finding.get("fixed_in"):
             _take_one(fixable, severity)
-        if each.finding.get("known_exploited"):
+        if suppression.finding.get("known_exploited"):
             _take_one(facts, "known_exploited")
-    return replace(report, facts={**facts, "fixable": fixable}), excused
+    return replace(report, facts={**facts, "fixable": fixable}), suppressed
 
 
 def statements_in(reports: Iterable[EvidenceSeen], now: datetime) -> list[Facts]:
-    """Return what reports that are good now say, each with its author."""
+    """Return the statements of all valid, unexpired VEX reports."""
     return [
-        as_mapping(each)
+        as_mapping(statement)
         for report in reports
         if report.outcome == EvidenceOutcome.PASS
         and (report.valid_until is None or report.valid_until > now)
-        for each in as_list(report.facts["excuses"])
+        for statement in as_list(report.facts["excuses"])
     ]
 
 
-def in_words(excused: Sequence[Excused]) -> str:
-    """Return a sentence that names what was excused; empty for nothing."""
-    if not excused:
+def in_words(suppressed: Sequence[Excused]) -> str:
+    """Return a message that lists the suppressed findings; empty if there are none."""
+    if not suppressed:
         return ""
-    more = f" and {len(excused) - _NAMED} more" if len(excused) > _NAMED else ""
-    return f"Excused: {'; '.join(map(str, excused[:_NAMED]))}{more}."
+    more = f" and {len(suppressed) - _NAMED} more" if len(suppressed) > _NAMED else ""
+    return f"Suppressed by VEX: {'; '.join(map(str, suppressed[:_NAMED]))}{more}."
 
 
 def _take_one(counts: dict[str, Json], name: str) -> None:
@@ -95,9 +98,9 @@ def _take_one(counts: dict[str, Json], name: str) -> None:
 
 
 def excuse_for(finding: Facts, statements: Sequence[Facts], item: Item) -> Facts | None:
-    """Return the statement after which the finding does not count.
+    """Return the statement that suppresses the finding, if any.
 
-    Of one author the latest statement decides; of several authors every one has to excuse it.
+    Each author's latest statement counts, and all authors must agree.
     """
     by_author = defaultdict(list)
     for statement in statements:
@@ -116,7 +119,7 @@ def _not_superseded(statements: Sequence[Facts]) -> list[Facts]:
 
 
 def _excuses(statement: Facts) -> bool:
-    """A flaw that does not matter has to have a reason, as OpenVEX has it; one that is fixed needs none."""
+    """As in OpenVEX, "not affected" needs a justification and "fixed" does not."""
     status = statement.get("status")
     return status in EXCUSING and (status == "fixed" or bool(statement.get("justification")))
 
@@ -127,35 +130,43 @@ def _is_about(statement: Facts, finding: Facts, item: Item) -> bool:
     product, component = (str(statement.get(name, "")) for name in ("product", "component"))
     package = str(finding.get("purl", ""))
     if product and product != item.digest:
-        # A supplier's statement about its own package, wherever that is.
+        # A supplier's statement about its own package applies in any image.
         return not component and fits(product, package)
     if component:
         return fits(component, package)
     return bool(product)
 
 
-def _names(of: Mapping[str, Json], name: str) -> Iterator[str]:
-    yield from (str(each).upper() for each in (of.get(name), *as_list(of.get("aliases"))) if each)
+def _names(entry: Mapping[str, Json], name: str) -> Iterator[str]:
+    yield from (
+        str(identifier).upper()
+        for identifier in (entry.get(name), *as_list(entry.get("aliases")))
+        if identifier
+    )
 
 
-def fits(said: str, package: str) -> bool:
-    """Return whether a package URL means this package: with no version every one, with no qualifier all."""
-    wanted, found = _purl(said), _purl(package)
-    if wanted is None or found is None:
+def fits(pattern: str, package: str) -> bool:
+    """Return whether a package URL matches the package. An omitted version or qualifier matches any."""
+    expected, actual = _purl(pattern), _purl(package)
+    if expected is None or actual is None:
         return False
-    same = (wanted.type, wanted.namespace, wanted.name) == (found.type, found.namespace, found.name)
-    qualifiers = as_mapping(wanted.qualifiers)
-    others = as_mapping(found.qualifiers)
+    same = (expected.type, expected.namespace, expected.name) == (
+        actual.type,
+        actual.namespace,
+        actual.name,
+    )
+    qualifiers = as_mapping(expected.qualifiers)
+    others = as_mapping(actual.qualifiers)
     return (
         same
-        and wanted.version in {None, found.version}
+        and expected.version in {None, actual.version}
         and all(others.get(name) == value for name, value in qualifiers.items())
     )
 
 
 @lru_cache(maxsize=8192)
-def _purl(written: str) -> PackageURL | None:
+def _purl(text: str) -> PackageURL | None:
     try:
-        return PackageURL.from_string(written)
+        return PackageURL.from_string(text)
     except ValueError:
         return None

@@ -1,4 +1,4 @@
-"""Fairness between groups: the four-fifths rule and its relatives, over the facts of a fairness report."""
+"""Fairness gate: the four-fifths rule and related limits, applied to a fairness report."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -15,7 +15,7 @@ from releases.outcomes import GateVerdict
 
 @dataclass(frozen=True, slots=True)
 class GroupRate:
-    """One group of an attribute; ``value`` is None where the metric is not defined for it."""
+    """One group of an attribute. ``value`` is None if the metric is undefined for the group."""
 
     group: str
     n: int
@@ -24,7 +24,7 @@ class GroupRate:
 
 @dataclass(frozen=True, slots=True)
 class Spread:
-    """How far the groups of one attribute are apart, of those that are large enough."""
+    """The disparity between the sufficiently large groups of one attribute."""
 
     attribute: str
     groups: tuple[GroupRate, ...]
@@ -45,48 +45,52 @@ class Spread:
 
     @property
     def ratio(self) -> Decimal | None:
-        """Lowest over highest; None where the highest is zero."""
+        """The lowest value divided by the highest; None if the highest is zero."""
         top = _value(self.highest)
         return _value(self.lowest) / top if top > 0 else None
 
 
 def spreads_of(facts: Mapping[str, Json], rule: Fairness) -> list[Spread]:
-    """Return the spread of the rule's metric per attribute, in the order of the report."""
+    """Return the disparity in the rule's metric for each attribute, in report order."""
     slices: Any = facts.get("slices", [])
-    names = rule.attributes or tuple(dict.fromkeys(each["attribute"] for each in slices))
+    names = rule.attributes or tuple(dict.fromkeys(entry["attribute"] for entry in slices))
     return [_spread(name, slices, rule) for name in names]
 
 
 def judge_fairness(
     gate: Gate, rule: Fairness, item: Item, facts: Mapping[str, Json]
 ) -> GateOutcome:
-    """Ask the rule about every attribute; the worst answer is the answer."""
-    said = [one for spread in spreads_of(facts, rule) for one in _judge(spread, rule)]
-    if not said:
-        said = [(GateVerdict.INCONCLUSIVE, "The fairness report has no slices.")]
-    refused = [sentence for verdict, sentence in said if verdict == GateVerdict.FAIL]
-    unclear = [sentence for verdict, sentence in said if verdict == GateVerdict.INCONCLUSIVE]
-    if not refused and not unclear:
-        sentences = " ".join(sentence for _, sentence in said)
+    """Check the rule for every attribute and return the worst result."""
+    results = [
+        result for disparity in spreads_of(facts, rule) for result in _judge(disparity, rule)
+    ]
+    if not results:
+        results = [(GateVerdict.INCONCLUSIVE, "The fairness report has no slices.")]
+    failures = [sentence for verdict, sentence in results if verdict == GateVerdict.FAIL]
+    inconclusive = [
+        sentence for verdict, sentence in results if verdict == GateVerdict.INCONCLUSIVE
+    ]
+    if not failures and not inconclusive:
+        sentences = " ".join(sentence for _, sentence in results)
         return GateOutcome(GateVerdict.PASS, f"{item}: {sentences}")
-    verdict = gate.refusal if refused else GateVerdict.INCONCLUSIVE
-    if refused and unclear and verdict == GateVerdict.WARN:
-        # A warning about one group does not let another through that nobody could judge.
+    verdict = gate.refusal if failures else GateVerdict.INCONCLUSIVE
+    if failures and inconclusive and verdict == GateVerdict.WARN:
+        # A warning about one group must not pass another group that is inconclusive.
         verdict = GateVerdict.INCONCLUSIVE
     return GateOutcome(
         verdict,
-        f"{item}: {' '.join([*refused, *unclear])}",
+        f"{item}: {' '.join([*failures, *inconclusive])}",
         gate.satisfied_by or _remedy(rule, item),
     )
 
 
 def rule_in_words(rule: Fairness) -> str:
-    """Return what the rule asks, as a clause."""
+    """Describe the rule's limits as a clause."""
     parts = []
     if rule.min_ratio is not None:
         parts.append(f"the lowest is at least {plain(rule.min_ratio * 100)} % of the highest")
     if rule.max_difference is not None:
-        parts.append(f"they are at most {plain(rule.max_difference)} apart")
+        parts.append(f"they differ by at most {plain(rule.max_difference)}")
     return " and ".join(parts)
 
 
@@ -94,11 +98,11 @@ def _spread(attribute: str, slices: Sequence[Mapping[str, Any]], rule: Fairness)
     groups: list[GroupRate] = []
     small: list[GroupRate] = []
     undefined: list[GroupRate] = []
-    for each in slices:
-        if each["attribute"] != attribute:
+    for entry in slices:
+        if entry["attribute"] != attribute:
             continue
-        number = each["metrics"].get(rule.metric)
-        rate = GroupRate(each["value"], each["n"], None if number is None else number_of(number))
+        number = entry["metrics"].get(rule.metric)
+        rate = GroupRate(entry["value"], entry["n"], None if number is None else number_of(number))
         if rate.n < rule.min_n:
             small.append(rate)
         else:
@@ -106,51 +110,57 @@ def _spread(attribute: str, slices: Sequence[Mapping[str, Any]], rule: Fairness)
     return Spread(attribute, tuple(groups), tuple(small), tuple(undefined))
 
 
-def _judge(spread: Spread, rule: Fairness) -> Iterator[tuple[GateVerdict, str]]:
-    name = spread.attribute
-    if spread.small and rule.small_slices is SmallSlices.BLOCK:
-        listed = _groups(spread.small)
+def _judge(disparity: Spread, rule: Fairness) -> Iterator[tuple[GateVerdict, str]]:
+    name = disparity.attribute
+    if disparity.small and rule.small_slices is SmallSlices.BLOCK:
+        small_groups = _groups(disparity.small)
         yield (
             GateVerdict.INCONCLUSIVE,
-            f"{name}: too few cases for {listed}; the rule wants {rule.min_n} in every group.",
+            f"{name}: too few cases for {small_groups}; each group needs at least {rule.min_n}.",
         )
-    if spread.undefined:
-        groups = ", ".join(each.group for each in spread.undefined)
-        yield GateVerdict.INCONCLUSIVE, f"{name}: nobody measured {rule.metric} for {groups}."
-    if len(spread.groups) < 2:  # noqa: PLR2004 -- one group has nothing to be compared with
+    if disparity.undefined:
+        groups = ", ".join(entry.group for entry in disparity.undefined)
         yield (
             GateVerdict.INCONCLUSIVE,
-            f"{name}: there are not two groups of at least {rule.min_n} cases with {rule.metric}.",
+            f"{name}: no value of {rule.metric} was reported for {groups}.",
+        )
+    if len(disparity.groups) < 2:  # noqa: PLR2004 -- one group has nothing to be compared with
+        yield (
+            GateVerdict.INCONCLUSIVE,
+            f"{name}: fewer than two groups have {rule.metric} and at least {rule.min_n} cases.",
         )
         return
-    yield _compare(spread, rule)
+    yield _compare(disparity, rule)
 
 
-def _compare(spread: Spread, rule: Fairness) -> tuple[GateVerdict, str]:
-    low, high, ratio = spread.lowest, spread.highest, spread.ratio
-    seen = (
-        f"{spread.attribute}: {rule.metric} is {plain(_value(low))} for {low.group} and "
+def _compare(disparity: Spread, rule: Fairness) -> tuple[GateVerdict, str]:
+    low, high, ratio = disparity.lowest, disparity.highest, disparity.ratio
+    values = (
+        f"{disparity.attribute}: {rule.metric} is {plain(_value(low))} for {low.group} and "
         f"{plain(_value(high))} for {high.group}"
     )
     if ratio is None and rule.min_ratio is not None:
-        return GateVerdict.INCONCLUSIVE, f"{seen}; a share of zero says nothing."
+        return (
+            GateVerdict.INCONCLUSIVE,
+            f"{values}; the ratio is undefined because the highest value is zero.",
+        )
     too_low = rule.min_ratio is not None and ratio is not None and ratio < rule.min_ratio
-    too_far = rule.max_difference is not None and spread.difference > rule.max_difference
+    too_far = rule.max_difference is not None and disparity.difference > rule.max_difference
     share = "" if ratio is None else f", {plain(_floor(ratio * 100))} %"
-    left_out = f" Left out as too small: {_groups(spread.small)}." if spread.small else ""
-    sentence = f"{seen}{share}; the rule: {rule_in_words(rule)}.{left_out}"
+    left_out = f" Ignored as too small: {_groups(disparity.small)}." if disparity.small else ""
+    sentence = f"{values}{share}; required: {rule_in_words(rule)}.{left_out}"
     return (GateVerdict.FAIL if too_low or too_far else GateVerdict.PASS), sentence
 
 
 def _groups(groups: Sequence[GroupRate]) -> str:
-    return ", ".join(f"{each.group} (n = {each.n})" for each in groups)
+    return ", ".join(f"{group.group} (n = {group.n})" for group in groups)
 
 
 def _remedy(rule: Fairness, item: Item) -> str:
-    about = f" for {', '.join(rule.attributes)}" if rule.attributes else ""
+    scope = f" for {', '.join(rule.attributes)}" if rule.attributes else ""
     return (
-        f"Upload a fairness report for {item} in which every group{about} has at least {rule.min_n} "
-        f"cases and, of {rule.metric}, {rule_in_words(rule)}."
+        f"Upload a fairness report for {item} in which every group{scope} has at least "
+        f"{rule.min_n} cases and {rule.metric} meets the rule: {rule_in_words(rule)}."
     )
 
 
@@ -161,5 +171,5 @@ def _value(rate: GroupRate) -> Decimal:
 
 
 def _floor(percent: Decimal) -> Decimal:
-    """Cut after one place: 79.96 % is not 80 %."""
+    """Round down to one decimal place, so that 79.96 % is not shown as 80 %."""
     return (percent * 10).to_integral_value(rounding="ROUND_FLOOR") / 10

@@ -1,4 +1,4 @@
-"""The words of a gate: what it asks, about what, and what it answers."""
+"""Data types for gates: their definition, inputs and outcome."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -12,14 +12,14 @@ from releases.outcomes import EvidenceOutcome, GateVerdict
 
 
 class OnFail(StrEnum):
-    """What a definite no means. It never softens `error` or `inconclusive`."""
+    """The effect of a failed rule. It never softens `error` or `inconclusive`."""
 
     BLOCK = "block"
     WARN = "warn"
 
 
 class OnInconclusive(StrEnum):
-    """What to do with a report that says nothing by itself: block, or read the values it has all the same."""
+    """How to treat an inconclusive report: block, or evaluate its values anyway."""
 
     BLOCK = "block"
     READ = "read"
@@ -41,7 +41,7 @@ class Item:
 
 @dataclass(frozen=True, slots=True)
 class Context:
-    """Where the item comes from and where it is to go: `release` and `environment`."""
+    """The source and destination of an item: `release` and `environment` in expressions."""
 
     project: str
     release_version: str
@@ -51,12 +51,13 @@ class Context:
 
 @dataclass(frozen=True, slots=True)
 class EvidenceSeen:
-    """A report that counts for an item; `facts` is `evidence` in expressions.
+    """A current report for an item; `facts` is `evidence` in expressions.
 
     Attributes:
-        name: what tells it from others of its kind; empty where it is the only one.
-        ran: what it ran, for kinds that need it to read several together.
-        signed_by: its signers as `evidence.signed_by`; never what a report says of itself.
+        name: distinguishes it from other reports of its kind; empty if it is the only one.
+        ran: the cases that it ran, for kinds that need them to merge reports.
+        signed_by: the verified signers, as `evidence.signed_by`; never taken from the report's
+            content.
     """
 
     kind: str
@@ -72,7 +73,7 @@ class EvidenceSeen:
 
 @dataclass(frozen=True, slots=True)
 class CardSeen:
-    """The model card of an item; `facts` is `card` in expressions, `sentence` what is wrong with it."""
+    """The model card of an item, with a message about any problem; `facts` is `card` in expressions."""
 
     facts: Mapping[str, Json]
     sentence: str = ""
@@ -81,7 +82,7 @@ class CardSeen:
 
 @dataclass(frozen=True, slots=True)
 class AppliesTo:
-    """Which items a gate is about; empty means every one. `artifacts` are shell-style globs."""
+    """Selects the items that a gate applies to; empty selects all. `artifacts` are shell-style globs."""
 
     kinds: tuple[str, ...] = ()
     artifacts: tuple[str, ...] = ()
@@ -97,10 +98,10 @@ class AppliesTo:
 
 @dataclass(frozen=True, slots=True)
 class Gate:
-    """One gate of a policy: it has an `expression`, or one of the other questions (`releases.gates.asks`).
+    """One gate of a policy: an `expression`, or one of the checks in `releases.gates.asks`.
 
-    `evidence` is the kind it needs; without one it reads no report. What reports of the kind `excused_by`
-    excuse does not count. With `require_ci`, a report uploaded by a person blocks.
+    `evidence` is the kind of report it reads, if any. Findings suppressed by reports of the kind
+    `excused_by` are ignored. With `require_ci`, a manually uploaded report blocks.
     """
 
     name: str
@@ -126,19 +127,19 @@ class Gate:
 
     @property
     def refusal(self) -> GateVerdict:
-        """What a definite no means here."""
+        """The verdict when the rule fails."""
         return GateVerdict.WARN if self.on_fail is OnFail.WARN else GateVerdict.FAIL
 
 
 @dataclass(frozen=True, slots=True)
 class GateOutcome:
-    """`sentence` says what was seen; `satisfied_by` what would satisfy it (empty on a pass)."""
+    """A gate's verdict and message; `satisfied_by` describes the fix and is empty on a pass."""
 
     outcome: GateVerdict
     sentence: str
     satisfied_by: str = ""
     details: Mapping[str, float] = field(default_factory=dict, compare=False)
-    """The violations, where the sentence alone does not identify them."""
+    """The violations, if the message alone does not identify them."""
 
     @property
     def violations(self) -> Mapping[str, float]:

@@ -1,4 +1,4 @@
-"""Whether what is in an item may be used: the licences of its SBOM against those that the policy allows."""
+"""License gate: check the licenses in an item's SBOM against the policy."""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -15,55 +15,53 @@ _SHOWN: Final = 10
 
 
 def judge_licenses(gate: Gate, rule: Licenses, item: Item, facts: Facts) -> GateOutcome:
-    """Ask the rule about every licence that the SBOM states; a denied one says more than an unknown one."""
-    said = list(_objections(rule, facts))
-    denied = [sentence for standing, sentence, _ in said if standing == Standing.DENIED]
-    unknown = [sentence for standing, sentence, _ in said if standing == Standing.UNKNOWN]
-    if not said:
+    """Check every license in the SBOM. A denied license takes precedence over an unknown one."""
+    problems = list(_objections(rule, facts))
+    denied = [sentence for status, sentence, _ in problems if status == Standing.DENIED]
+    unknown = [sentence for status, sentence, _ in problems if status == Standing.UNKNOWN]
+    if not problems:
         count = facts.get("components")
         return GateOutcome(
-            GateVerdict.PASS, f"{item}: all {count} components are under licences that may be used."
+            GateVerdict.PASS, f"{item}: all {count} components have allowed licenses."
         )
     verdict = gate.refusal if denied else GateVerdict.INCONCLUSIVE
     if unknown and verdict == GateVerdict.WARN:
-        # A warning about one licence does not let another through that nobody knows.
+        # A warning about one license must not pass another that is unknown.
         verdict = GateVerdict.INCONCLUSIVE
-    shown = [*denied, *unknown]
-    more = f" And {len(shown) - _SHOWN} more licences." if len(shown) > _SHOWN else ""
-    wanted = (
-        "Replace them, or let whoever writes the policy allow the licence or except the package."
-    )
+    messages = [*denied, *unknown]
+    more = f" And {len(messages) - _SHOWN} more licenses." if len(messages) > _SHOWN else ""
+    remedy = "Replace these components, or ask a policy editor to allow the license or exempt the package."
     return GateOutcome(
         verdict,
-        f"{item}: {' '.join(shown[:_SHOWN])}{more}",
-        gate.satisfied_by or wanted,
-        {violation: 1 for *_, violations in said for violation in violations},
+        f"{item}: {' '.join(messages[:_SHOWN])}{more}",
+        gate.satisfied_by or remedy,
+        {violation: 1 for *_, violations in problems for violation in violations},
     )
 
 
 def _objections(rule: Licenses, facts: Facts) -> Iterator[tuple[Standing, str, list[str]]]:
-    for each in map(as_mapping, as_list(facts.get("expressions"))):
-        expression = str(each["expression"])
-        standing = standing_of(expression, allow=rule.allow, deny=rule.deny)
-        if standing == Standing.UNKNOWN and rule.unknown is UnknownLicenses.ALLOW:
+    for entry in map(as_mapping, as_list(facts.get("expressions"))):
+        expression = str(entry["expression"])
+        status = standing_of(expression, allow=rule.allow, deny=rule.deny)
+        if status == Standing.UNKNOWN and rule.unknown is UnknownLicenses.ALLOW:
             continue
-        packages = [str(name) for name in as_list(each["packages"])]
-        count = each["components"]
-        left = [name for name in packages if _without_version(name) not in rule.excepted]
-        # An exception holds only where every package under the licence is listed.
-        if standing == Standing.ALLOWED or (not left and count == len(packages)):
+        packages = [str(name) for name in as_list(entry["packages"])]
+        count = entry["components"]
+        remaining = [name for name in packages if _without_version(name) not in rule.excepted]
+        # Exemptions apply only if the report lists every package with this license.
+        if status == Standing.ALLOWED or (not remaining and count == len(packages)):
             continue
-        problem = _what(expression, standing)
-        violations = [f"{problem}: {_without_version(name)}" for name in left]
+        problem = _what(expression, status)
+        violations = [f"{problem}: {_without_version(name)}" for name in remaining]
         if count != len(packages):
             violations.append(UNLISTED)
-        yield standing, f"{problem}: {_named(left or packages, count)}.", violations
+        yield status, f"{problem}: {_named(remaining or packages, count)}.", violations
 
 
-def _what(expression: str, standing: Standing) -> str:
+def _what(expression: str, status: Standing) -> str:
     if expression == NOT_STATED:
-        return "No licence is stated for"
-    return f"{expression} {'is denied' if standing == Standing.DENIED else 'is not known'}"
+        return "No license is declared for"
+    return f"{expression} {'is denied' if status == Standing.DENIED else 'is not known'}"
 
 
 def _named(packages: Sequence[str], count: object) -> str:
@@ -72,7 +70,7 @@ def _named(packages: Sequence[str], count: object) -> str:
 
 
 def _without_version(purl: str) -> str:
-    """Return `pkg:npm/%40acme/tool` of `pkg:npm/%40acme/tool@1.2?x=y`."""
+    """Reduce `pkg:npm/%40acme/tool@1.2?x=y` to `pkg:npm/%40acme/tool`."""
     name = purl.partition("?")[0].partition("#")[0]
     before, at, _ = name.rpartition("@")
     return before if at and not before.endswith("/") else name

@@ -1,4 +1,4 @@
-"""Measured values of a model version, from everything that measured it."""
+"""The metric values of a model version, from all sources."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -6,7 +6,7 @@ from decimal import Decimal
 from typing import TypeAlias
 
 Key: TypeAlias = tuple[str, str]
-"""Metric and slice; the slice is empty for the whole."""
+"""A metric and a slice; the slice is empty for the overall value."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -14,12 +14,12 @@ class Measure:
     """One value of one metric.
 
     Attributes:
-        slice: empty for the whole, else ``attribute=value``.
-        value: None where the tool says that there is no number; then ``said`` is what it said.
-        source: which report or system it comes from, in words.
-        n: how many cases it was measured on, if known.
-        dataset: the data it was measured on, by digest or else by name, if known.
-        report: the name of the report, which tells it from others of the same source.
+        slice: empty for the overall value, otherwise ``attribute=value``.
+        value: None if the tool reported no number; ``said`` is then its raw value.
+        source: a description of the report or system that it came from.
+        n: the number of cases, if known.
+        dataset: the digest or name of the evaluation data, if known.
+        report: the report's name, which distinguishes reports of the same source.
     """
 
     metric: str
@@ -41,21 +41,21 @@ class Measure:
 
 
 def number_of(value: float) -> Decimal:
-    """Return the decimal that people read in it: 0.1 is 0.1."""
+    """Convert a float to its shortest decimal form, so that 0.1 is exactly 0.1."""
     return Decimal(repr(value))
 
 
 @dataclass(frozen=True)
 class Measures:
-    """The measures of one version; for one key the sources in the order in which they are believed."""
+    """The measurements of one version; for each key, in order of source priority."""
 
     by_key: Mapping[Key, Sequence[Measure]] = field(default_factory=dict)
 
     @classmethod
-    def of(cls, found: Iterable[Measure]) -> "Measures":
+    def of(cls, measurements: Iterable[Measure]) -> "Measures":
         by_key: dict[Key, list[Measure]] = {}
-        for each in found:
-            by_key.setdefault(each.key, []).append(each)
+        for measurement in measurements:
+            by_key.setdefault(measurement.key, []).append(measurement)
         return cls(by_key)
 
     def __iter__(self) -> Iterator[Key]:
@@ -65,25 +65,31 @@ class Measures:
         return self.by_key.get(key, ())
 
 
-def pair_of(ours: Measures, theirs: Measures, key: Key) -> tuple[Measure | None, Measure | None]:
-    """Return the two measures to compare: of the first source that measured both, else the first of each."""
-    others = {each.source: each for each in reversed(theirs.get(key))}
-    for each in ours.get(key):
-        if each.source in others:
-            return each, others[each.source]
-    return next(iter(ours.get(key)), None), next(iter(theirs.get(key)), None)
+def pair_of(
+    challenger: Measures, champion: Measures, key: Key
+) -> tuple[Measure | None, Measure | None]:
+    """Return the two measurements to compare: from the first source that has both, else the first of each."""
+    others = {measurement.source: measurement for measurement in reversed(champion.get(key))}
+    for measurement in challenger.get(key):
+        if measurement.source in others:
+            return measurement, others[measurement.source]
+    return next(iter(challenger.get(key)), None), next(iter(champion.get(key)), None)
 
 
 def pairs_of(
-    ours: Measures, theirs: Measures, key: Key
+    challenger: Measures, champion: Measures, key: Key
 ) -> list[tuple[Measure | None, Measure | None]]:
-    """Return all measures to compare: where several reports measured the same, each of them counts."""
-    measure, other = pair_of(ours, theirs, key)
+    """Return all pairs to compare. If several reports measure the same metric, each one counts."""
+    measure, other = pair_of(challenger, champion, key)
     if measure is None:
         return [(None, other)]
-    same = {each.report: each for each in theirs.get(key) if other and each.source == other.source}
+    by_report = {
+        measurement.report: measurement
+        for measurement in champion.get(key)
+        if other and measurement.source == other.source
+    }
     return [
-        (each, same.get(each.report, other))
-        for each in ours.get(key)
-        if each.source == measure.source
+        (measurement, by_report.get(measurement.report, other))
+        for measurement in challenger.get(key)
+        if measurement.source == measure.source
     ]

@@ -1,4 +1,4 @@
-"""Which values an expression names: `evidence.latency.p95`, `item.labels["team"]`."""
+"""Find the values that an expression references, such as `evidence.latency.p95` or `item.labels["team"]`."""
 
 import ast
 from collections.abc import Mapping, Sequence
@@ -16,7 +16,7 @@ _MACROS: Final = frozenset({"all", "exists", "exists_one", "map", "filter"})
 
 @dataclass(frozen=True)
 class Reference:
-    """A root variable and the steps below it."""
+    """A root variable and the path below it."""
 
     root: str
     steps: tuple[Step, ...]
@@ -26,13 +26,13 @@ class Reference:
 
     @cached_property
     def name(self) -> str:
-        """What sentences call it: `latency.p95` for evidence, `item.version` for the rest."""
+        """The name used in messages: `latency.p95` for evidence, `item.version` for other variables."""
         parts = [] if self.root == "evidence" and self.steps else [self.root]
         text = ".".join([*parts, *(_shown(step) for step in self.steps)])
         return text.replace(".[", "[")
 
     def find(self, variables: Mapping[str, Json]) -> Json:
-        """Return the value; raise KeyError when one of the steps does not exist."""
+        """Return the value; raise KeyError if the path does not exist."""
         value: Json = variables[self.root]
         for step in self.steps:
             if isinstance(value, Mapping) and step in value:
@@ -46,50 +46,52 @@ class Reference:
 
 @lru_cache(maxsize=1024)
 def references_of(expression: str) -> tuple[Reference, ...]:
-    """Return every value that `expression` names, once each, in the order of their first use.
+    """Return the distinct references in `expression`, in order of first use.
 
-    Names bound by a macro (`evidence.failures.all(item, …)`) hide the variable; they are left out.
+    Variables shadowed by a macro (`evidence.failures.all(item, …)`) are omitted.
     """
     tokens = tokens_of(expression)
-    hidden = {
+    shadowed = {
         tokens[i + 2].text
         for i in range(len(tokens) - 3)
         if tokens[i].text in _MACROS and tokens[i + 1].text == "(" and tokens[i + 3].text == ","
     }
-    found = (
+    references = (
         _reference(tokens, index)
         for index, token in enumerate(tokens)
         if token.kind == "name"
         and token.text in VARIABLES
-        and token.text not in hidden
+        and token.text not in shadowed
         and not _is_field(tokens, index)
     )
-    return tuple(dict.fromkeys(found))
+    return tuple(dict.fromkeys(references))
 
 
 @lru_cache(maxsize=1024)
 def reads(expression: str, root: str) -> bool:
-    """Return whether the expression names something of that variable."""
+    """Return whether the expression references the variable."""
     return any(reference.root == root for reference in references_of(expression))
 
 
 def members_read(expression: str, root: str) -> frozenset[str] | None:
-    """Return which members of a variable the expression names; None where it may read any of them."""
-    steps = [each.steps[:1] for each in references_of(expression) if each.root == root]
-    # None of them is found where a macro hides the variable behind a name of its own.
+    """Return the fields of a variable that the expression references; None if it may read any."""
+    steps = [
+        reference.steps[:1] for reference in references_of(expression) if reference.root == root
+    ]
+    # No reference is found if a macro shadows the variable.
     if () in steps or (not steps and root in expression):
         return None
     return frozenset(str(step) for (step,) in steps)
 
 
 def reads_environment_name(expression: str) -> bool:
-    """Return whether the answer may depend on what the environment is called."""
+    """Return whether the result may depend on the environment's name."""
     read = members_read(expression, "environment")
     return read is None or "name" in read
 
 
 def _is_field(tokens: Sequence[Token], index: int) -> bool:
-    """Tell `x.item` from `item` and from the leading dot of `.item`."""
+    """Distinguish `x.item` from `item` and from the root-scoped `.item`."""
     if index == 0 or tokens[index - 1].text != ".":
         return False
     return index > 1 and (

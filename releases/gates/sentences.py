@@ -1,4 +1,4 @@
-"""What gates say to people: what was seen, what the rule is, what would satisfy it."""
+"""Gate messages: the observed values, the rule, and how to fix a failure."""
 
 import json
 import re
@@ -25,7 +25,7 @@ _HOLDERS: Final = {
 
 
 def report_name(kind: str) -> str:
-    """Return what people call evidence of that kind."""
+    """Return the display name of a report of that kind."""
     return kind_named(kind).report
 
 
@@ -34,21 +34,21 @@ def missing(kind: str, item: Item) -> str:
 
 
 def no_card(gate: Gate, item: Item) -> tuple[str, str]:
-    """Return that there is no model card, and what would satisfy a gate that reads it."""
+    """Return the message and the fix for a missing model card."""
     if item.kind != "model":
-        wanted = "Let the gate apply to models only (applies_to: kinds: [model])."
-        return f"{item} is no model, so it has no model card.", gate.satisfied_by or wanted
-    wanted = f"Write the model card of {item}, and let somebody else review it."
-    return f"There is no model card of {item}.", gate.satisfied_by or wanted
+        remedy = "Limit the gate to models (applies_to: kinds: [model])."
+        return f"{item} is not a model, so it has no model card.", gate.satisfied_by or remedy
+    remedy = f"Write the model card for {item} and have another user review it."
+    return f"{item} has no model card.", gate.satisfied_by or remedy
 
 
 def the_report(kind: str, item: Item, name: str = "") -> str:
-    """Return what a sentence begins with; `name` tells the report from others of its kind."""
+    """Return the subject of a message about a report; `name` distinguishes reports of one kind."""
     return " ".join(filter(None, ("The", report_name(kind), name, f"for {item}")))
 
 
 def ran_out(kind: str, item: Item, at: datetime, name: str = "") -> str:
-    return f"{the_report(kind, item, name)} ran out on {_moment(at)}."
+    return f"{the_report(kind, item, name)} expired on {_moment(at)}."
 
 
 def too_old(kind: str, item: Item, at: datetime, hours: int, name: str = "") -> str:
@@ -57,11 +57,11 @@ def too_old(kind: str, item: Item, at: datetime, hours: int, name: str = "") -> 
 
 
 def parts_missing(kind: str, item: Item, check: str, numbers: Sequence[int]) -> str:
-    """Return that a run was split and some of it has not come."""
-    whole = f"the {report_name(kind)} {check}".rstrip()
-    listed = _listed([str(number) for number in numbers[:_MOST_PARTS]])
-    are = f"part {listed} is" if len(numbers) == 1 else f"parts {listed} are"
-    return f"Of {whole} for {item} {are} missing."
+    """Return the message for a sharded run with missing parts."""
+    subject = f"The {report_name(kind)} {check}".rstrip()
+    part_numbers = _listed([str(number) for number in numbers[:_MOST_PARTS]])
+    missing_text = f"part {part_numbers} is" if len(numbers) == 1 else f"parts {part_numbers} are"
+    return f"{subject} for {item} is incomplete: {missing_text} missing."
 
 
 def upload(kind: str, item: Item) -> str:
@@ -69,14 +69,12 @@ def upload(kind: str, item: Item) -> str:
 
 
 def what_would_satisfy(gate: Gate, item: Item) -> str:
-    """Return the policy's own sentence, or one that names the rule."""
+    """Return the fix from the policy, or a default that quotes the rule."""
     if gate.satisfied_by:
         return gate.satisfied_by
     if gate.evidence:
-        return (
-            f"Upload a {report_name(gate.evidence)} for {item} for which {gate.expression} holds."
-        )
-    return f"Only an item for which {gate.expression} holds satisfies this gate."
+        return f"Upload a {report_name(gate.evidence)} for {item} that satisfies {gate.expression}."
+    return f"The item must satisfy {gate.expression}."
 
 
 def seen(expression: str, variables: Mapping[str, Json]) -> str:
@@ -87,15 +85,15 @@ def seen(expression: str, variables: Mapping[str, Json]) -> str:
 
 
 def could_not_answer(error: CouldNotAnswer, expression: str, variables: Mapping[str, Json]) -> str:
-    """Return a sentence for a rule that gave neither yes nor no."""
+    """Return the message for a rule that could not be evaluated."""
     references = references_of(expression)
     if isinstance(error, NotYesOrNo):
-        return f"{_first(seen(expression, variables))}, which gives neither true nor false."
-    if found := _MISSING_KEY.search(error.said):
-        return _no_such_value(references, variables, found["key"])
+        return f"{_first(seen(expression, variables))}, which returns neither true nor false."
+    if match := _MISSING_KEY.search(error.said):
+        return _no_such_value(references, variables, match["key"])
     if _NO_OVERLOAD.search(error.said):
-        values = _listed([_value_seen(one, variables) for one in references])
-        return f"The rule {expression} does not fit what it reads: {values}."
+        values = _listed([_value_seen(reference, variables) for reference in references])
+        return f"The rule {expression} does not match the types of its values: {values}."
     if "divi" in error.said and "zero" in error.said:
         return f"The rule divides by zero: {seen(expression, variables)}."
     if "Iteration budget" in error.said:
@@ -108,9 +106,9 @@ def _no_such_value(references: Sequence[Reference], variables: Mapping[str, Json
         try:
             reference.find(variables)
         except KeyError:
-            holder = _HOLDERS.get(reference.root, "The environment")
+            label = _HOLDERS.get(reference.root, "The environment")
             own_name = str(Reference("evidence", reference.steps))
-            return f"{holder} has no value named {own_name}."
+            return f"{label} has no value named {own_name}."
     return f"There is no value named {key}."
 
 
@@ -126,9 +124,9 @@ def _value(value: Json) -> str:
         case None | bool() | str():
             text = json.dumps(value, ensure_ascii=False)
         case int() | float():
-            text = repr(value)  # as JSON has it, at a tenth of the time
+            text = repr(value)  # same output as json.dumps, ten times faster
         case Mapping():
-            return f"a group of {len(value)}"
+            return f"an object with {len(value)} fields"
         case _:
             return f"a list of {len(value)}"
     return text if len(text) <= _LONGEST_VALUE else f"{text[: _LONGEST_VALUE - 1]}…"

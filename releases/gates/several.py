@@ -1,4 +1,4 @@
-"""One gate, one item, and all reports of the gate's kind that count: none hides another."""
+"""Evaluate one gate on all current reports of its kind for one item, so that none hides another."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -26,38 +26,40 @@ def evaluate_on_reports(
     *,
     missing: Mapping[str, Sequence[int]] = {},
 ) -> GateOutcome:
-    """Ask the gate with what the reports say together; the worst answer is the answer.
+    """Evaluate the gate on the merged reports and return the worst result.
 
     Args:
-        missing: checks of which parts have not come, with the numbers of these.
+        missing: check name → the numbers of its missing parts.
     """
     if len(reports) < 2 and not missing:  # noqa: PLR2004 -- none, or the only one
         return evaluate_gate(gate, item, reports[0] if reports else None, context, now, card)
-    answers: list[GateOutcome] = []
-    fit: list[EvidenceSeen] = []
+    results: list[GateOutcome] = []
+    usable: list[EvidenceSeen] = []
     for report in reports:
-        answer = unfit(gate, report.kind, item, report, now)
-        if answer is None or _may_be_silent(report):
-            fit.append(report)
+        result = unfit(gate, report.kind, item, report, now)
+        if result is None or _may_be_silent(report):
+            usable.append(report)
         else:
-            answers.append(answer)
-    answers += [
+            results.append(result)
+    results += [
         GateOutcome(
             GateVerdict.INCONCLUSIVE,
             sentences.parts_missing(reports[0].kind, item, check, numbers),
-            f"Upload what is missing, or the whole under the name {check}.",
+            f"Upload the missing parts, or the complete report under the name {check}.",
         )
         for check, numbers in missing.items()
     ]
-    if fit:
-        together = _together(fit)
-        asked = [evaluate_gate(gate, item, each, context, now, card) for each in together]
-        differ = len({each.sentence for each in asked}) > 1
-        answers += [
-            replace(answer, sentence=f"{said.name}: {answer.sentence}") if differ else answer
-            for said, answer in zip(together, asked, strict=True)
+    if usable:
+        merged = _together(usable)
+        outcomes = [evaluate_gate(gate, item, entry, context, now, card) for entry in merged]
+        differ = len({entry.sentence for entry in outcomes}) > 1
+        results += [
+            replace(result, sentence=f"{merged_report.name}: {result.sentence}")
+            if differ
+            else result
+            for merged_report, result in zip(merged, outcomes, strict=True)
         ]
-    outcome = combine(answers)
+    outcome = combine(results)
     remedy = _remedy(reports) if outcome.outcome == gate.refusal and not gate.satisfied_by else ""
     return GateOutcome(
         outcome.outcome,
@@ -73,42 +75,52 @@ def _may_be_silent(report: EvidenceSeen) -> bool:
 
 
 def _together(reports: Sequence[EvidenceSeen]) -> list[EvidenceSeen]:
-    """Return what the reports say together: one report that a gate can read, or several."""
+    """Merge the reports as far as their kind allows."""
     kind = kind_named(reports[0].kind)
     parsed = [
-        Parsed(each.outcome, each.facts, each.summary, each.name, each.ran) for each in reports
+        Parsed(report.outcome, report.facts, report.summary, report.name, report.ran)
+        for report in reports
     ]
-    oldest = min(each.added_at for each in reports)
+    oldest = min(report.added_at for report in reports)
     signers = [
-        each for each in reports[0].signed_by if all(_is_signed_by(each, one) for one in reports)
+        signer
+        for signer in reports[0].signed_by
+        if all(_is_signed_by(signer, other) for other in reports)
     ]
     return [
         EvidenceSeen(
-            kind.kind, said.outcome, said.facts, oldest, None, said.summary, said.name, signers
+            kind.kind,
+            merged_report.outcome,
+            merged_report.facts,
+            oldest,
+            None,
+            merged_report.summary,
+            merged_report.name,
+            signers,
         )
-        for said in kind.together(parsed)
+        for merged_report in kind.together(parsed)
     ]
 
 
 def _is_signed_by(signer: Mapping[str, Json], report: EvidenceSeen) -> bool:
-    return any(signer["trust"] == each["trust"] for each in report.signed_by)
+    return any(signer["trust"] == signature["trust"] for signature in report.signed_by)
 
 
 def _remedy(reports: Sequence[EvidenceSeen]) -> str:
-    """Return which checks to run again; empty where each report passed by itself."""
-    names = [each.name for each in reports if each.outcome != EvidenceOutcome.PASS]
+    """Name the checks to rerun; empty if each report passed on its own."""
+    names = [report.name for report in reports if report.outcome != EvidenceOutcome.PASS]
     if not names or len(reports) == 1:
         return ""
     more = f" and {len(names) - _NAMED} more" if len(names) > _NAMED else ""
-    return f"Mend {', '.join(names[:_NAMED])}{more}, and send it again: it takes its own place."
+    return f"Fix {', '.join(names[:_NAMED])}{more} and upload it again; the new report replaces the old one."
 
 
 def _read_from(reports: Sequence[EvidenceSeen]) -> str:
-    """Say how many reports there are, and which did not pass by themselves."""
-    bad = [each for each in reports if each.outcome != EvidenceOutcome.PASS]
+    """Describe how many reports were read and which did not pass on their own."""
+    not_passed = [report for report in reports if report.outcome != EvidenceOutcome.PASS]
     count = "1 report" if len(reports) == 1 else f"{len(reports)} reports"
-    if not bad:
-        return f"Read from {count}."
-    named = " ".join(f"{each.name}: {each.summary}" for each in bad[:_NAMED])
-    more = f" And {len(bad) - _NAMED} more." if len(bad) > _NAMED else ""
-    return f"Read from {count}, of which {len(bad)} did not pass: {named}{more}"
+    if not not_passed:
+        return f"Based on {count}."
+    summaries = " ".join(f"{failed.name}: {failed.summary}" for failed in not_passed[:_NAMED])
+    more = f" And {len(not_passed) - _NAMED} more." if len(not_passed) > _NAMED else ""
+    return f"Based on {count}, of which {len(not_passed)} did not pass: {summaries}{more}"

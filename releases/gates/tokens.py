@@ -1,6 +1,6 @@
-"""The tokens of a CEL expression: enough to find names, conjuncts and divisors, not a parser.
+"""A CEL tokenizer, sufficient to find names, conjuncts and divisors.
 
-The engine parses; this only reads expressions that the engine has accepted.
+It is not a parser, and reads only expressions that the engine has accepted.
 """
 
 import re
@@ -27,7 +27,7 @@ _CLOSING: Final = frozenset(_OPENING.values())
 
 @dataclass(frozen=True, slots=True)
 class Token:
-    """A piece of an expression and where it stands in it."""
+    """A token and its position in the expression."""
 
     kind: str
     text: str
@@ -36,7 +36,7 @@ class Token:
 
 
 def tokens_of(expression: str) -> tuple[Token, ...]:
-    """Return the tokens of `expression` without blanks and comments."""
+    """Return the tokens of `expression` without whitespace and comments."""
     return tuple(
         Token(str(match.lastgroup), match.group(), match.start(), match.end())
         for match in _TOKEN.finditer(expression)
@@ -58,7 +58,7 @@ def closing(tokens: Sequence[Token], opening: int) -> int:
 
 
 def conjuncts_of(expression: str) -> tuple[str, ...]:
-    """Return the parts that `&&` joins at the top of `expression`; all of it under `||` or `?`."""
+    """Split `expression` at top-level `&&`. It stays whole if it has a top-level `||` or `?`."""
     tokens = tokens_of(expression)
     cuts: list[Token] = []
     index = 0

@@ -1,7 +1,10 @@
 """What exactly fails a gate, in a form that can be compared with what a waiver accepted.
 
-Violations map a description to a magnitude: how often a named finding occurs, or how far a value is from
-its threshold. A waiver covers a later result only if no violation is new or larger.
+Violations map a description to a magnitude: how often a named finding occurs, or how far a value is
+from its threshold. A waiver covers a later result only if no violation is new or larger.
+
+The descriptions, which default to the gate's message, are stored in ``Waiver.scope``. Rewording one
+makes active waivers stop covering it, so it needs a data migration.
 """
 
 import hashlib
@@ -74,7 +77,7 @@ def fingerprint(value: object) -> str:
 
 def _measure(condition: str, variables: Mapping[str, Json]) -> tuple[str, float]:
     """Return the distance from a simple threshold; any other condition is bound to its exact values."""
-    # The number of days changes by itself and says nothing new about the card.
+    # The number of days changes daily and does not mean that the card changed.
     references = [ref for ref in references_of(condition) if ref != _DAYS_TO_REVIEW]
     values = [_read(reference, variables) for reference in references]
     threshold = _THRESHOLD.fullmatch(condition.strip("() "))

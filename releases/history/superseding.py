@@ -1,4 +1,4 @@
-"""When the cause of an automatic rollback has been replaced."""
+"""Detect when a later deployment makes an automatic rollback obsolete."""
 
 from audit.the_log import PORTAL_USERNAME
 from releases.history.timeline import Timeline

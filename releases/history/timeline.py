@@ -133,10 +133,10 @@ class Timeline:
 
     def rollback_targets(self, artifact_ids: Collection[int] | None = None) -> Iterator[Deployed]:
         """Yield the earlier good states that change any artifact, or a given one, newest first."""
-        wanted = self._last_change if artifact_ids is None else artifact_ids
+        relevant = self._last_change if artifact_ids is None else artifact_ids
         for deployment in reversed(self._deployments):
             changes = self.changes(deployment.digests)
-            if not changes.isdisjoint(wanted) and not self.undone(deployment.digests):
+            if not changes.isdisjoint(relevant) and not self.undone(deployment.digests):
                 yield deployment
 
 
@@ -151,8 +151,8 @@ def check_rollback(
     digests = {version.artifact_id: version.digest for version in versions}
     timeline = Timeline.load(environment.pk, list(digests))
     if not timeline.was_deployed(release.content_digest):
-        rule = f"A rollback goes to a release that was verified in {environment.name} before"
-        return [f"{rule}; {release.version} never was."]
+        rule = f"A rollback must target a release that was verified in {environment.name} before"
+        return [f"{rule}, and {release.version} never was."]
     if not timeline.changes(digests) and not _may_have_diverged(environment):
         reason = (
             f"Release {release.version} is already deployed in {environment.name}, and no drift or failed "

@@ -1,4 +1,4 @@
-"""The nouns of the decision."""
+"""Models of the releases app."""
 
 from releases.models.baseline import BaselinePolicy
 from releases.models.calendar import (

@@ -1,4 +1,4 @@
-"""The calendar: freezes, change windows, locks, and who was let through them."""
+"""Calendar models: freezes, change windows, locks, overrides and feed URLs."""
 
 from typing import TYPE_CHECKING, Any, ClassVar
 from zoneinfo import ZoneInfo
@@ -20,39 +20,39 @@ if TYPE_CHECKING:
 
 
 class PeriodKind(models.TextChoices):
-    """What a period means for the environments that it is about."""
+    """The type of a calendar period."""
 
     FREEZE = "freeze", "Freeze"
     WINDOW = "window", "Change window"
 
 
 class UnderWay(models.TextChoices):
-    """What becomes of a change that has begun when a freeze begins."""
+    """What happens to a deployment in progress when a freeze starts."""
 
-    FINISH = "finish", "It is finished"
-    PUT_BACK = "put_back", "What ran before is put back"
+    FINISH = "finish", "Let it finish"
+    PUT_BACK = "put_back", "Roll it back"
 
 
 class PeriodQuerySet(models.QuerySet["Period"]):
-    """Reads of freezes and change windows."""
+    """Queries for freezes and change windows."""
 
     def visible_to(self, user: "User") -> "PeriodQuerySet":
-        """Return those that concern a project which this account may see."""
+        """Return the periods that apply to a project the user can see."""
         if sees_all_projects(user):
             return self
-        seen = list(Project.objects.visible_to(user).values_list("pk", flat=True))
-        return self.filter(models.Q(project_ids=[]) | models.Q(project_ids__overlap=seen))
+        visible = list(Project.objects.visible_to(user).values_list("pk", flat=True))
+        return self.filter(models.Q(project_ids=[]) | models.Q(project_ids__overlap=visible))
 
     def as_seen_by(self, user: "User") -> "PeriodQuerySet":
-        """Return the same with ``projects`` (slugs) and ``project_names`` that the account may see."""
-        named = models.Func(
+        """Return the visible periods, annotated with ``projects`` (slugs) and ``project_names``."""
+        is_selected = models.Func(
             models.F("pk"),
             models.OuterRef("project_ids"),
             template="%(expressions)s)",
             arg_joiner=" = ANY (",
             output_field=models.BooleanField(),
         )
-        seen = Project.objects.visible_to(user).filter(named).order_by("slug")
+        visible = Project.objects.visible_to(user).filter(is_selected).order_by("slug")
         names = Environment.objects.visible_to(user).values(
             known=models.Func(
                 "former_names",
@@ -66,56 +66,56 @@ class PeriodQuerySet(models.QuerySet["Period"]):
             self.visible_to(user)
             .annotate(
                 known_environments=ArraySubquery(names.order_by().distinct()),
-                projects=ArraySubquery(seen.values("slug")),
-                project_names=ArraySubquery(seen.values("name")),
+                projects=ArraySubquery(visible.values("slug")),
+                project_names=ArraySubquery(visible.values("name")),
             )
             .select_related("created_by", "lifted_by")
         )
 
     def standing(self) -> "PeriodQuerySet":
-        """Return those that nobody has lifted."""
+        """Return the periods that have not been removed."""
         return self.filter(lifted_at=None)
 
-    def taken_beside(self, one: "Period") -> "PeriodQuerySet":
-        """Return the others that came from the same calendar at once, and are still to come or hold."""
-        if one.taken_with is None:
+    def taken_beside(self, period: "Period") -> "PeriodQuerySet":
+        """Return the other current or future periods from the same import."""
+        if period.taken_with is None:
             return self.none()
-        left = models.Q(over_at=None) | models.Q(over_at__gt=timezone.now())
-        return self.standing().filter(left, taken_with=one.taken_with).exclude(pk=one.pk)
+        not_over = models.Q(over_at=None) | models.Q(over_at__gt=timezone.now())
+        return self.standing().filter(not_over, taken_with=period.taken_with).exclude(pk=period.pk)
 
 
 class Period(models.Model):
-    """A freeze or a change window: once, or again and again by the clocks of its own time zone."""
+    """A freeze or a change window, either one-time or recurring in its own time zone."""
 
     TIMES: ClassVar = ("starts_at", "ends_at", "recurrence", "time_zone")
     SCOPE: ClassVar = ("project_ids", "tiers", "environment_names")
 
     kind = models.CharField(max_length=10, choices=PeriodKind)
-    name = models.CharField(
-        max_length=100, help_text="What people call it, such as Year-end closing."
-    )
+    name = models.CharField(max_length=100, help_text="For example, Year-end closing.")
     reason = models.TextField(
         max_length=2000,
-        help_text="Everybody whose change waits reads this.",
-        error_messages={"blank": "Say why: everybody whose change waits reads it."},
+        help_text="Shown to everyone whose change is delayed.",
+        error_messages={
+            "blank": "Enter a reason. It is shown to everyone whose change is delayed."
+        },
     )
     starts_at = models.DateTimeField()
     ends_at = models.DateTimeField(null=True, blank=True)
-    """Of the first time, if it recurs. A freeze without an end lasts until it is lifted."""
+    """The end of the first occurrence. A freeze without an end lasts until it is removed."""
     recurrence = models.CharField(max_length=200, blank=True)
     """An RRULE of RFC 5545; see releases.calendar.recurrence."""
     time_zone = models.CharField(max_length=LONGEST_NAME, default="UTC", validators=[check_zone])
     over_at = models.DateTimeField(null=True, blank=True)
-    """From when on it has no time left; empty if it has no end."""
+    """The end of the last occurrence; null if there is none."""
     project_ids = ArrayField(models.BigIntegerField(), default=list, blank=True)
-    """Empty: every project. So it is with tiers and names; all three have to fit."""
+    """Empty matches every project, and likewise for tiers and names. All three must match."""
     tiers = ArrayField(models.CharField(max_length=12, choices=Tier), default=list, blank=True)
     environment_names = ArrayField(models.CharField(max_length=63), default=list, blank=True)
     allows = ArrayField(models.CharField(max_length=10), default=list, blank=True)
-    """Kinds of change that a freeze lets through."""
+    """The kinds of change that are exempt from a freeze."""
     under_way = models.CharField(max_length=10, choices=UnderWay, default=UnderWay.FINISH)
     taken_with = models.UUIDField(null=True, blank=True)
-    """The same for all that one import took from another calendar."""
+    """Identifies the import that created it."""
     import_uid = models.CharField(max_length=64, blank=True, default="", db_default="")
     """SHA-256 of the UID of the calendar event that it was imported from."""
     created_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
@@ -158,7 +158,7 @@ class Period(models.Model):
 
     @property
     def repeats(self) -> str:
-        """How it comes again, in words; empty if it does not."""
+        """A description of the recurrence; empty if it does not recur."""
         if not self.recurrence:
             return ""
         return rule_in_words(self.recurrence, self.starts_at.astimezone(ZoneInfo(self.time_zone)))
@@ -171,60 +171,58 @@ class Period(models.Model):
 
     @property
     def tier_names(self) -> list[str]:
-        """Of its tiers, as pages call them."""
-        return [str(Tier(each).label) for each in self.tiers]
+        """The display names of its tiers."""
+        return [str(Tier(tier).label) for tier in self.tiers]
 
     @property
     def concerned(self) -> models.Q:
-        """Which change requests it is about."""
-        about = models.Q()
+        """A filter for the change requests in its scope."""
+        condition = models.Q()
         if self.project_ids:
-            about &= models.Q(project__in=self.project_ids)
+            condition &= models.Q(project__in=self.project_ids)
         if self.tiers:
-            about &= models.Q(environment__tier__in=self.tiers)
+            condition &= models.Q(environment__tier__in=self.tiers)
         if self.environment_names:
-            about &= models.Q(environment__in=Environment.objects.called(self.environment_names))
-        return about
+            condition &= models.Q(
+                environment__in=Environment.objects.called(self.environment_names)
+            )
+        return condition
 
     @property
     def audit_stream(self) -> str:
-        """The stream of its events."""
         return f"period/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         return {"type": str(self.kind), "id": self.pk, "label": str(self)}
 
     @property
     def audit_project(self) -> str | None:
-        """The slug of its project, if it is about one alone."""
+        """The project's slug, if the period applies to exactly one."""
         if len(self.project_ids) != 1:
             return None
         return Project.objects.values_list("slug", flat=True).get(pk=self.project_ids[0])
 
 
 class LockQuerySet(models.QuerySet["Lock"]):
-    """Reads of locks."""
-
     def standing(self, at: Any) -> "LockQuerySet":
-        """Return those that hold then."""
+        """Return the locks that are active at that time."""
         return self.filter(
             models.Q(until=None) | models.Q(until__gt=at), unlocked_at=None, locked_at__lte=at
         )
 
 
 class Lock(models.Model):
-    """An environment that somebody holds, with a message for whoever wants to deploy there."""
+    """A lock on an environment, with a message for users who want to deploy there."""
 
     environment = models.ForeignKey(Environment, models.PROTECT, related_name="locks")
     reason = models.TextField(
-        max_length=2000, help_text="Whoever wants to deploy there reads this."
+        max_length=2000, help_text="Shown to everyone who tries to deploy to this environment."
     )
     locked_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     locked_at = models.DateTimeField()
     until = models.DateTimeField(
-        null=True, blank=True, help_text="Leave it empty to hold it until somebody unlocks it."
+        null=True, blank=True, help_text="Leave empty to keep the lock until it is removed."
     )
     unlocked_at = models.DateTimeField(null=True, blank=True)
     unlocked_by = models.ForeignKey(
@@ -248,14 +246,14 @@ class Lock(models.Model):
 
 
 class Override(models.Model):
-    """One change request that was let through what held it at that moment, and through nothing else."""
+    """Exempts one change request from the restrictions that blocked it when the override was given."""
 
     change_request = models.ForeignKey(ChangeRequest, models.PROTECT, related_name="overrides")
     reason = models.TextField(max_length=2000)
     given_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     given_at = models.DateTimeField(auto_now_add=True)
     holds = models.JSONField()
-    """Of each: ``what``, ``id`` and ``until``, in ISO 8601 or null."""
+    """The overridden restrictions: ``what``, ``id`` and ``until`` (ISO 8601 or null)."""
 
     class Meta:
         ordering = ["id"]
@@ -265,11 +263,11 @@ class Override(models.Model):
 
 
 class CalendarAddress(models.Model):
-    """A personal address under which calendar programs read what its person may see."""
+    """A personal feed URL that shows calendar apps the periods its owner can see."""
 
     person = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     digest = models.CharField(max_length=64, unique=True)
-    """SHA-256 of the secret in it, which is shown once."""
+    """SHA-256 of the secret in the URL, which is shown only once."""
     made_at = models.DateTimeField(auto_now_add=True)
     revoked_at = models.DateTimeField(null=True, blank=True)
 
@@ -284,4 +282,4 @@ class CalendarAddress(models.Model):
         ]
 
     def __str__(self) -> str:
-        return f"calendar address of {self.person}"
+        return f"calendar feed of {self.person}"

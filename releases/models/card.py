@@ -1,4 +1,4 @@
-"""Model cards: what people say about a model version. Saved states are kept, each as it was."""
+"""Model cards: the documentation of a model version, with immutable revisions."""
 
 import hashlib
 import secrets
@@ -22,27 +22,27 @@ if TYPE_CHECKING:
 
 
 def new_salt() -> str:
-    """Return what keeps a revision's digest from being guessed: 32 random hexadecimal digits."""
+    """Return 32 random hexadecimal digits, so that a revision's digest cannot be guessed."""
     return secrets.token_hex(16)
 
 
 class CardSource(models.TextChoices):
     """Where the content of a revision came from."""
 
-    EDITED = "edited", "Written here"
-    SNAPSHOT = "snapshot", "Begun from what MLflow says of the version"
-    COPIED = "copied", "Begun from another version's card"
+    EDITED = "edited", "Edited in Gatehouse"
+    SNAPSHOT = "snapshot", "Prefilled from MLflow"
+    COPIED = "copied", "Copied from another version"
     HUGGINGFACE = "huggingface", "Hugging Face README.md"
     GOOGLE = "google", "Google Model Card Toolkit"
     CYCLONEDX = "cyclonedx", "CycloneDX"
 
 
 def serves(version: str, artifact: str) -> Exists:
-    """Return the condition that a version was put somewhere and no later one of its artifact took its place.
+    """Return a condition for versions that are deployed somewhere and have not been replaced there.
 
     Args:
-        version: the way to it from the queryset's rows.
-        artifact: the way to its artifact.
+        version: the lookup path to the version.
+        artifact: the lookup path to its artifact.
     """
     deployed = ChangeRequest.objects.filter(state=ChangeRequestState.DEPLOYED)
     later = deployed.filter(
@@ -50,19 +50,17 @@ def serves(version: str, artifact: str) -> Exists:
         deployed_at__gt=OuterRef("deployed_at"),
         release__items__artifact_version__artifact=OuterRef(OuterRef(artifact)),
     )
-    there = deployed.filter(release__items__artifact_version=OuterRef(version))
-    return Exists(there.filter(~Exists(later)))
+    with_version = deployed.filter(release__items__artifact_version=OuterRef(version))
+    return Exists(with_version.filter(~Exists(later)))
 
 
 class ModelCardQuerySet(models.QuerySet["ModelCard"]):
-    """Reads of model cards."""
-
     def visible_to(self, user: "User") -> "ModelCardQuerySet":
-        """Return the cards in the projects this account may see."""
+        """Return the cards in projects that the user can see."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
     def that_matter(self) -> "ModelCardQuerySet":
-        """Return those of versions that serve somewhere, and each model's newest one.
+        """Return the cards of deployed versions and each model's newest card.
 
         The card of a version that was replaced everywhere needs no further review.
         """
@@ -74,29 +72,29 @@ class ModelCardQuerySet(models.QuerySet["ModelCard"]):
         return self.filter(~Exists(newer) | serves("artifact_version", artifact))
 
     def overdue(self, at: "datetime | None" = None) -> "ModelCardQuerySet":
-        """Return those that should have been reviewed by that moment (now)."""
+        """Return the cards whose review is overdue at that time (default: now)."""
         return self.that_matter().filter(next_review_at__lte=at or timezone.now())
 
 
 class ModelCard(models.Model):
-    """The card of one model version: which revision stands, and when it was and will be reviewed."""
+    """The card of one model version, with its current revision and review dates."""
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="model_cards")
     artifact_version = models.OneToOneField(ArtifactVersion, models.PROTECT, related_name="card")
     revision = models.PositiveIntegerField()
-    """Number of the revision that stands."""
+    """The number of the current revision."""
     owner = models.ForeignKey(
         settings.AUTH_USER_MODEL, models.PROTECT, null=True, blank=True, related_name="+"
     )
-    """Who answers for the card, as in the revision that stands."""
+    """The owner named in the current revision."""
     risk_tier = models.CharField(max_length=10, choices=RiskTier, blank=True)
     is_complete = models.BooleanField()
     reviewed_revision = models.PositiveIntegerField(null=True, blank=True)
-    """Number of the revision that was reviewed last."""
+    """The number of the last reviewed revision."""
     reviewed_at = models.DateTimeField(null=True, blank=True)
     next_review_at = models.DateTimeField()
     is_sent_back = models.BooleanField(default=False, db_default=False)
-    """Whether a reviewer asked for a better revision than the one that stands."""
+    """Whether a reviewer requested changes to the current revision."""
     created_at = models.DateTimeField(auto_now_add=True)
 
     objects = ModelCardQuerySet.as_manager()
@@ -121,11 +119,11 @@ class ModelCard(models.Model):
 
     @property
     def is_reviewed(self) -> bool:
-        """Whether somebody else confirmed the revision that stands."""
+        """Whether another user has confirmed the current revision."""
         return self.reviewed_revision == self.revision and not self.is_sent_back
 
     def is_overdue(self, at: "datetime | None" = None) -> bool:
-        """Return whether it should have been reviewed by that moment (now)."""
+        """Return whether the review is overdue at that time (default: now)."""
         return self.next_review_at <= (at or timezone.now())
 
     @property
@@ -135,17 +133,15 @@ class ModelCard(models.Model):
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         return {"type": "model-card", "id": self.artifact_version_id, "label": str(self)}
 
     @property
     def audit_project(self) -> str:
-        """The project's slug."""
         return self.project.slug
 
 
 class CardRevision(models.Model):
-    """One saved state of a card. It never changes; a trigger holds that. Only an erasure empties the note."""
+    """One revision of a card. A trigger keeps it immutable, except that an erasure may clear the note."""
 
     card = models.ForeignKey(ModelCard, models.PROTECT, related_name="revisions")
     number = models.PositiveIntegerField()
@@ -158,7 +154,7 @@ class CardRevision(models.Model):
     is_complete = models.BooleanField()
     salt = models.CharField(max_length=32, default=new_salt)
     digest = models.CharField(max_length=71, validators=[DIGEST])
-    """SHA-256 over content, owner, tier and salt, as it stands in the audit entry and under signatures."""
+    """SHA-256 of content, owner, tier and salt, as recorded in the audit log and in approval statements."""
     source = models.CharField(max_length=12, choices=CardSource, default=CardSource.EDITED)
     evidence = models.ForeignKey(
         Evidence, models.PROTECT, null=True, blank=True, related_name="card_revisions"
@@ -167,7 +163,7 @@ class CardRevision(models.Model):
     taken = models.JSONField(default=dict)
     """``{"taken", "replaced", "kept": [title]}`` of an import."""
     left_out = models.JSONField(default=list)
-    """``[{"path", "why"}]``: what the document says and the card does not."""
+    """``[{"path", "why"}]``: content of the imported document that was skipped."""
     note = models.TextField(blank=True)
     saved_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     saved_at = models.DateTimeField(default=timezone.now)
@@ -185,7 +181,7 @@ class CardRevision(models.Model):
         return f"revision {self.number} of the {self.card}"
 
     def digest_now(self) -> str:
-        """Return the digest of what the row holds."""
+        """Compute the digest from the row's current values."""
         document = {
             "schema": "gatehouse.card/v1",
             "version": self.card.artifact_version.digest,
@@ -198,17 +194,17 @@ class CardRevision(models.Model):
 
 
 class CardReview(models.Model):
-    """Somebody other than the author confirmed a revision, or sent it back with what to change."""
+    """A review by someone other than the author, who confirmed a revision or requested changes."""
 
     revision = models.ForeignKey(CardRevision, models.PROTECT, related_name="reviews")
     reviewed_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     reviewed_at = models.DateTimeField()
     next_review_at = models.DateTimeField()
     reason = models.TextField(blank=True)
-    """Why then; needed where it is later than the risk tier's interval."""
+    """Required if the next review is later than the risk tier's interval."""
     comment = models.TextField(blank=True)
     sent_back = models.BooleanField(default=False, db_default=False)
-    """Whether the comment says what to change, and nothing was confirmed."""
+    """Whether changes were requested instead of confirming the revision."""
 
     class Meta:
         ordering = ["-id"]

@@ -1,4 +1,4 @@
-"""Change requests: "put this release on that environment", and what people sign."""
+"""Change requests, with their approval statements, gate results and approvals."""
 
 from typing import TYPE_CHECKING, Any, ClassVar, Final
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class ChangeKind(models.TextChoices):
-    """Why the environment is to change."""
+    """The type of a change request."""
 
     PROMOTION = "promotion", "Promotion"
     ROLLBACK = "rollback", "Rollback"
@@ -36,26 +36,24 @@ AWAITS_DEPLOYER: Final = models.Q(state=ChangeRequestState.DEPLOYING, check_agai
 
 
 class ChangeRequestQuerySet(models.QuerySet["ChangeRequest"]):
-    """Reads of change requests."""
-
     def visible_to(self, user: "User") -> "ChangeRequestQuerySet":
-        """Return the change requests of the projects this account may see."""
+        """Return the change requests in projects that the user can see."""
         if user.is_superuser and user.is_active:
             return self
         return self.filter(in_visible_project(user))
 
     def open(self) -> "ChangeRequestQuerySet":
-        """Return those not yet begun and not ended."""
+        """Return the requests that have neither started nor ended."""
         return self.filter(state__in=OPEN)
 
     def waiting_for(self, user: "User") -> "ChangeRequestQuerySet":
-        """Return those that this person's signature would bring nearer: the inbox."""
+        """Return the requests that need this user's approval, for the inbox."""
         return self.filter(
             state=ChangeRequestState.AWAITING_APPROVAL, waiting_for__contains=[user.pk]
         )
 
     def waiting_for_carry_out(self) -> "ChangeRequestQuerySet":
-        """Return the queue of the environments: rollbacks and emergencies first, then the oldest."""
+        """Return the queued requests: rollbacks and emergencies first, then the oldest."""
         rank = models.Func(
             "kind",
             template=QUEUE_RANK.format(kind="%(expressions)s"),
@@ -64,11 +62,11 @@ class ChangeRequestQuerySet(models.QuerySet["ChangeRequest"]):
         return self.filter(state=ChangeRequestState.QUEUED).order_by(rank, "number")
 
     def arrived_since(self, failed: "ChangeRequest") -> "ChangeRequestQuerySet":
-        """Return what was put there after another one had failed."""
+        """Return the requests deployed to the same environment after this one failed."""
         return self.filter(environment=failed.environment_id, deployed_at__gt=failed.state_since)
 
     def running(self) -> "ChangeRequestQuerySet":
-        """Return, per environment, the change request whose release runs there."""
+        """Return the most recently deployed change request of each environment."""
         return (
             self.filter(state=ChangeRequestState.DEPLOYED)
             .order_by("environment_id", "-deployed_at", "-number")
@@ -77,13 +75,13 @@ class ChangeRequestQuerySet(models.QuerySet["ChangeRequest"]):
 
 
 class ChangeRequest(models.Model):
-    """The thing people sign and auditors sample."""
+    """A request to deploy a release to an environment; the unit of approval and of audit sampling."""
 
     ASKED: ClassVar = ("kind", "incident", "reason", "ticket", "not_before")
-    """What the requester fills in.
+    """The fields that the requester fills in.
 
-    Form, API, action, statement and page take all that they need from the fields of these names. Long texts
-    may name people and stay out of the signed statement; of the others, what is set is signed.
+    The form, API, action, statement and page are all derived from these fields. Text fields may
+    contain personal data and stay out of the approval statement; the others are included if set.
     """
 
     number = models.BigAutoField(primary_key=True)
@@ -94,23 +92,25 @@ class ChangeRequest(models.Model):
         max_length=10,
         choices=ChangeKind,
         default=ChangeKind.PROMOTION,
-        help_text="A rollback goes to a release that was verified there before.",
-        error_messages={"invalid_choice": f"The kind is one of {', '.join(ChangeKind.values)}."},
+        help_text="A rollback returns to a release that was verified in this environment before.",
+        error_messages={
+            "invalid_choice": f"The kind must be one of: {', '.join(ChangeKind.values)}."
+        },
     )
     incident = models.CharField(
         max_length=200,
         blank=True,
-        help_text="What an emergency change mends: the incident's number or address.",
+        help_text="For emergency changes: the ID or URL of the incident.",
     )
     ticket = models.CharField(
         max_length=200,
         blank=True,
-        help_text="The key or address of the ticket that asks for it, such as PAY-12.",
+        help_text="The key or URL of the related ticket, such as PAY-12.",
     )
     reason = models.TextField(
         max_length=4000,
-        help_text="What it is for. People decide by it, and auditors read it.",
-        error_messages={"blank": "Say why: people will decide and auditors will read by it."},
+        help_text="Why this change is needed. Shown to approvers and auditors.",
+        error_messages={"blank": "Enter a reason. It is shown to approvers and auditors."},
     )
     requested_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     requested_at = models.DateTimeField(auto_now_add=True)
@@ -121,7 +121,7 @@ class ChangeRequest(models.Model):
     not_before = models.DateTimeField(
         null=True,
         blank=True,
-        help_text="Leave it empty to begin as soon as everybody has signed.",
+        help_text="Leave empty to start as soon as the request is approved.",
     )
     expires_at = models.DateTimeField(null=True, blank=True)
     policy_version = models.ForeignKey(
@@ -131,28 +131,28 @@ class ChangeRequest(models.Model):
         "Statement", models.PROTECT, null=True, blank=True, related_name="+"
     )
     blocking = models.JSONField(default=list)
-    """Sentences: what stands in the way now."""
+    """Messages for the current blockers."""
     check_again_at = models.DateTimeField(null=True, blank=True)
-    """When to evaluate again: now after new evidence, or when something runs out."""
+    """When to evaluate again: immediately after new evidence, or when something expires."""
     rules = models.JSONField(default=list)
-    """The approval rules as they stood at the last evaluation, for reading; see releases.eligibility."""
+    """The progress of the approval rules at the last evaluation, for display; see releases.eligibility."""
     waiting_for = ArrayField(models.BigIntegerField(), default=list)
-    """Accounts whose signature would bring the quorum nearer: the inbox asks here."""
+    """IDs of the users whose approval would count toward the quorum; used by the inbox."""
     running = models.JSONField(default=list, null=True)
-    """What runs there in the place of its artifacts, as it was evaluated last; see releases.step.
+    """The deployed versions of its artifacts at the last evaluation; see releases.step.
 
-    Empty of a request that was never evaluated since this is kept.
+    Null if the request was last evaluated before this field existed.
     """
     notices = models.JSONField(default=list)
-    """Sentences that hold nothing up: what people should know before they sign."""
+    """Non-blocking warnings for approvers."""
     held_by = models.JSONField(default=list)
-    """Sentences: why it may not begin now, even when everybody has signed; see releases.may_begin."""
+    """Why the deployment may not start now, even if approved; see releases.may_begin."""
     held_until = models.DateTimeField(null=True, blank=True)
-    """When it may begin; empty when nothing holds it, or nobody knows for how long."""
+    """The earliest start; null if nothing blocks it or the time is unknown."""
     dry_run = models.JSONField(default=dict, blank=True)
-    """What the target said when it was asked without effect; see releases.dry_run."""
+    """The result of the target's dry run; see releases.dry_run."""
     dry_run_due_at = models.DateTimeField(null=True, blank=True)
-    """When to ask it, or to ask it again."""
+    """When to run or retry the dry run."""
     deployed_at = models.DateTimeField(null=True, blank=True)
     run_cleared_at = models.DateTimeField(null=True, blank=True)
     """When a CI gate last cleared a job of the pipeline run that deploys it to a manual target."""
@@ -168,7 +168,7 @@ class ChangeRequest(models.Model):
     takes_back = models.OneToOneField(
         "self", models.PROTECT, null=True, blank=True, related_name="taken_back_by"
     )
-    """The change that failed its verification, where the portal asks for the way back by itself."""
+    """For an automatic rollback, the change that failed its verification."""
 
     objects = ChangeRequestQuerySet.as_manager()
 
@@ -203,12 +203,12 @@ class ChangeRequest(models.Model):
             models.Index(
                 fields=["check_again_at"],
                 condition=models.Q(check_again_at__isnull=False),
-                name="change_requests_to_check",  # the sweep
+                name="change_requests_to_check",  # for the periodic sweep
             ),
             models.Index(
                 fields=["dry_run_due_at"],
                 condition=models.Q(dry_run_due_at__isnull=False),
-                name="targets_to_ask",  # the sweep
+                name="targets_to_ask",  # for the periodic sweep
             ),
             models.Index(
                 fields=["environment", "-deployed_at", "-number"],
@@ -232,57 +232,54 @@ class ChangeRequest(models.Model):
 
     @classmethod
     def asked_fields(cls) -> "dict[str, models.Field[Any, Any]]":
-        """Return the fields that the requester fills in, by their names."""
+        """Return the fields that the requester fills in, by name."""
         fields = {field.name: field for field in cls._meta.fields}
         return {name: fields[name] for name in cls.ASKED}
 
     @property
     def label(self) -> str:
-        """The name people quote: ``CR-12``."""
+        """The display name, such as ``CR-12``."""
         return f"CR-{self.number}"
 
     @property
     def goes_back(self) -> bool:
-        """Whether it replaces something newer, whatever its kind says."""
-        return any(each["is_newer"] for each in self.running or ())
+        """Whether it replaces a newer version, regardless of its kind."""
+        return any(deployed["is_newer"] for deployed in self.running or ())
 
     @property
     def is_final(self) -> bool:
-        """Whether the story has ended."""
+        """Whether the request has ended."""
         return self.state in FINAL
 
-    def next_state(self, verb: Verb) -> ChangeRequestState:
-        """Return where the verb leads from here.
+    def next_state(self, transition: Verb) -> ChangeRequestState:
+        """Return the state that the transition leads to.
 
         Raises:
-            IllegalTransition: the life cycle has no such step.
+            IllegalTransition: the transition is not allowed in the current state.
         """
         try:
-            return TRANSITIONS[ChangeRequestState(self.state), verb]
+            return TRANSITIONS[ChangeRequestState(self.state), transition]
         except KeyError:
-            here = ChangeRequestState(self.state).label.lower()
+            state_label = ChangeRequestState(self.state).label.lower()
             raise IllegalTransition(
-                f"{self.label} is {here}; one cannot {verb.label} a change request in that state."
+                f"Cannot {transition.label} {self.label} because it is {state_label}."
             ) from None
 
     @property
     def audit_stream(self) -> str:
-        """The stream of everything that happens to this request."""
         return f"change-request/{self.number}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         return {"type": "change-request", "id": self.number, "label": self.label}
 
     @property
     def audit_project(self) -> str:
-        """The project's slug."""
         return self.project.slug
 
 
 class Statement(models.Model):
-    """What one signs: the canonical document of everything that was put to the vote, and its digest."""
+    """An approval statement: the canonical document of everything being approved, and its digest."""
 
     change_request = models.ForeignKey(ChangeRequest, models.PROTECT, related_name="statements")
     digest = models.CharField(max_length=71, validators=[DIGEST])
@@ -301,7 +298,7 @@ class Statement(models.Model):
 
 
 class GateResult(models.Model):
-    """One gate's present outcome for one change request (and one item of its release)."""
+    """The latest result of one gate for one change request and, usually, one item of its release."""
 
     change_request = models.ForeignKey(ChangeRequest, models.CASCADE, related_name="gate_results")
     position = models.PositiveSmallIntegerField()
@@ -311,14 +308,17 @@ class GateResult(models.Model):
     detail = models.TextField()
     satisfied_by = models.TextField(blank=True)
     evidence = models.ForeignKey(Evidence, models.PROTECT, null=True, blank=True, related_name="+")
-    """The newest report that it was read from."""
+    """The newest report that the gate read."""
     reports = models.JSONField(default=list, blank=True)
-    """Of each report, where it read several: `id`, `artifact_version` (or null, if it is about the release),
-    `name`, `outcome` and `summary`; the worst first."""
+    """The reports, worst first, if the gate read several.
+
+    Each has `id`, `artifact_version` (null for a report about the release), `name`, `outcome` and
+    `summary`.
+    """
     waiver = models.ForeignKey(
         "Waiver", models.PROTECT, null=True, blank=True, related_name="+", db_index=False
     )
-    """Why it lets through all the same."""
+    """The waiver that lets the gate pass, if any."""
     manual_uploaders = ArrayField(
         models.BigIntegerField(),
         default=list,
@@ -346,19 +346,17 @@ class GateResult(models.Model):
 
     @property
     def sentence(self) -> str:
-        """What it saw, and what would satisfy it."""
+        """The gate's message followed by the suggested fix."""
         return " ".join(filter(None, (self.detail, self.satisfied_by)))
 
 
 class ApprovalDecision(models.TextChoices):
-    """Yes or no."""
-
     APPROVED = "approved", "Approved"
     REJECTED = "rejected", "Rejected"
 
 
 class Approval(models.Model):
-    """One person's signed yes or no to one statement. Used once, voided when the statement changes."""
+    """One user's approval or rejection of one statement. Used once; invalidated if the statement changes."""
 
     change_request = models.ForeignKey(ChangeRequest, models.PROTECT, related_name="approvals")
     statement = models.ForeignKey(Statement, models.PROTECT, related_name="approvals")

@@ -1,4 +1,4 @@
-"""Comments: what people say to each other on a change request, beside their signatures."""
+"""Comments on change requests."""
 
 from django.conf import settings
 from django.db import models
@@ -8,15 +8,15 @@ from releases.models.change_request import ChangeRequest
 
 
 class CommentKind(models.TextChoices):
-    """What is wanted with it."""
+    """The purpose of a comment."""
 
     COMMENT = "comment", "Comment"
     QUESTION = "question", "Question"
-    CHANGES_ASKED = "changes_asked", "Changes asked for"
+    CHANGES_ASKED = "changes_asked", "Changes requested"
 
 
 class Comment(models.Model):
-    """One thing that somebody said, asked, or wants to have changed."""
+    """A comment, a question or a request for changes."""
 
     change_request = models.ForeignKey(ChangeRequest, models.PROTECT, related_name="comments")
     kind = models.CharField(max_length=13, choices=CommentKind, default=CommentKind.COMMENT)
@@ -26,13 +26,13 @@ class Comment(models.Model):
     person = models.ForeignKey(
         settings.AUTH_USER_MODEL, models.PROTECT, null=True, blank=True, related_name="+"
     )
-    """Who is asked; or everybody with the role."""
+    """The recipient of a question, unless it is addressed to a role."""
     role = models.ForeignKey(Role, models.PROTECT, null=True, blank=True, related_name="+")
     answers = models.ForeignKey(
         "self", models.PROTECT, null=True, blank=True, related_name="replies"
     )
     settled_at = models.DateTimeField(null=True, blank=True)
-    """Since when nobody waits for an answer, or for a change, any more."""
+    """When the question or request for changes was resolved."""
 
     class Meta:
         ordering = ["id"]
@@ -49,7 +49,7 @@ class Comment(models.Model):
             models.Index(
                 fields=["change_request"],
                 condition=models.Q(settled_at=None) & ~models.Q(kind="comment"),
-                name="what_waits_for_an_answer",  # the inbox, on every page
+                name="what_waits_for_an_answer",  # for the inbox count on every page
             ),
         ]
 
@@ -58,5 +58,5 @@ class Comment(models.Model):
 
     @property
     def waits(self) -> bool:
-        """Whether somebody has to answer it, or to change something."""
+        """Whether this is an unresolved question or request for changes."""
         return self.kind != CommentKind.COMMENT and self.settled_at is None

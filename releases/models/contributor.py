@@ -1,4 +1,4 @@
-"""Whose change a change request is."""
+"""The users involved in a change request."""
 
 from django.conf import settings
 from django.db import models
@@ -7,9 +7,10 @@ from releases.models.change_request import ChangeRequest
 
 
 class Contributor(models.Model):
-    """Somebody who asked for it, sealed the release, wrote or trained something in it, or uploaded evidence.
+    """A requester, release creator, commit author, model trainer or evidence uploader.
 
-    These may not approve it (``releases.duties.involvement``), and want to know what becomes of it.
+    Contributors may not approve the request (``releases.duties.involvement``) and are notified
+    about it.
     """
 
     change_request = models.ForeignKey(ChangeRequest, models.CASCADE, related_name="contributors")

@@ -1,4 +1,4 @@
-"""Kinds of evidence that were made on a page."""
+"""Custom evidence kinds, which users define in the UI."""
 
 from typing import Any
 
@@ -7,14 +7,14 @@ from django.db import models
 
 
 class CustomKind(models.Model):
-    """One version of a kind. It is never changed: a later version takes its place for new reports."""
+    """One immutable version of a custom kind. New reports use the latest version."""
 
     name = models.CharField(max_length=40)
     version = models.PositiveIntegerField()
     definition = models.JSONField()
     """`gatehouse.kind/v1`."""
     examples = models.JSONField()
-    """Reports with which it was tried: `text`, `outcome` and `facts` of each."""
+    """The example reports it was tested with: `text`, `outcome` and `facts` of each."""
     made_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     made_at = models.DateTimeField(auto_now_add=True)
 
@@ -29,7 +29,6 @@ class CustomKind(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The stream of its events."""
         return f"evidence-kind/{self.pk}"
 
     @property
@@ -39,5 +38,4 @@ class CustomKind(models.Model):
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         return {"type": "evidence-kind", "id": self.pk, "label": str(self)}

@@ -1,4 +1,4 @@
-"""Evidence: typed reports, kept as the bytes that came and the facts read from them."""
+"""Evidence: typed reports, stored as the original file and the facts parsed from it."""
 
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Final
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 LONGEST_NAME: Final = 200
 DATA_KINDS: Final = ("datasets", "dvc")
-"""Kinds that name data."""
+"""The evidence kinds that identify datasets."""
 MAX_PATH_LENGTH: Final = 500
 
 _LABELS: Final = (
@@ -50,16 +50,14 @@ def is_about_content(versions: Iterable[int]) -> models.Func:
 
 
 class EvidenceQuerySet(models.QuerySet["Evidence"]):
-    """Reads of evidence."""
-
     def visible_to(self, user: "User") -> "EvidenceQuerySet":
-        """Return the evidence of the projects this account may see."""
+        """Return the evidence in projects that the user can see."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
     def valid(self, at: "datetime | None" = None) -> "EvidenceQuerySet":
-        """Return what has not run out at that moment (now)."""
-        moment = at or timezone.now()
-        return self.filter(models.Q(valid_until=None) | models.Q(valid_until__gt=moment))
+        """Return the evidence that has not expired at that time (default: now)."""
+        timestamp = at or timezone.now()
+        return self.filter(models.Q(valid_until=None) | models.Q(valid_until__gt=timestamp))
 
     def about_content(self, versions: Iterable[int]) -> "EvidenceQuerySet":
         """Return the reports about the versions' digests, whichever label they were uploaded to."""
@@ -79,15 +77,15 @@ class EvidenceQuerySet(models.QuerySet["Evidence"]):
         return self.annotate(replaces=described)
 
     def counting(self) -> "EvidenceQuerySet":
-        """Return what gates read: the newest of every name, the oldest first."""
+        """Return the reports that have not been replaced, oldest first. Gates read these."""
         return self.filter(replaced_by=None).order_by("id")
 
 
 class NamedBy(models.TextChoices):
-    """Whose word a report's name is."""
+    """The source of a report's name."""
 
-    SENDER = "sender", "whoever sent it"
-    REPORT = "report", "the report itself"
+    SENDER = "sender", "the uploader"
+    REPORT = "report", "the report's content"
 
 
 class Evidence(models.Model):
@@ -102,14 +100,14 @@ class Evidence(models.Model):
     )
     kind = models.CharField(max_length=40)
     name = models.CharField(max_length=LONGEST_NAME, blank=True)
-    """Which check it is the result of: a job, a suite, a tool. Of one name the newest report counts."""
+    """The job, suite or tool that produced the report. Only the newest report of each name counts."""
     named_by = models.CharField(max_length=6, choices=NamedBy, blank=True)
-    """Empty for what came before reports had names."""
+    """Empty for reports stored before reports had names."""
     file_name = models.CharField(max_length=255, blank=True)
     sha256 = models.CharField(max_length=64)
     size = models.PositiveBigIntegerField()
     files = models.JSONField(default=list, blank=True)
-    """`name`, `sha256` and `size` of each file, where several were sent; its bytes are their ZIP then."""
+    """For a multi-file report, which is stored as a ZIP: `name`, `sha256` and `size` of each file."""
     outcome = models.CharField(max_length=12, choices=EvidenceOutcome)
     summary = models.CharField(max_length=500)
     facts = models.JSONField()
@@ -117,22 +115,22 @@ class Evidence(models.Model):
     signatures = models.JSONField(
         default=list, db_default=models.Value([], models.JSONField()), blank=True
     )
-    """`trust`, `identity`, `issuer` and `at` of each signer, as it was checked when the report came."""
+    """`trust`, `identity`, `issuer` and `at` of each signer, as verified on upload."""
     is_kept = models.BooleanField(default=True, db_default=True, editable=False)
-    """Whether its bytes are kept; of kinds whose reports hold secrets only facts and SHA-256 are."""
+    """Whether the file is stored. For reports that may contain secrets, only facts and SHA-256 are."""
     valid_until = models.DateTimeField(null=True, blank=True)
     added_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     added_at = models.DateTimeField(auto_now_add=True)
     replaced_by = models.ForeignKey(
         "self", models.PROTECT, null=True, blank=True, editable=False, related_name="+"
     )
-    """The later report that counts instead; empty as long as this one counts."""
+    """The later report that replaced this one, if any."""
     remainder = models.JSONField(null=True, editable=False)
-    """`outcome`, `facts` and `summary` of what still counts, where a part of it ran again later."""
+    """If part of the report was rerun later: `outcome`, `facts` and `summary` of the rest."""
     spans_labels = models.BooleanField(default=True, db_default=False, editable=False)
     """False for reports stored while each label had its own reports; see ``group_by_version``."""
     pruned_at = models.DateTimeField(null=True, editable=False)
-    """Since when its bytes are gone because their time was over."""
+    """When the retention policy deleted the file."""
 
     objects = EvidenceQuerySet.as_manager()
 
@@ -164,21 +162,21 @@ class Evidence(models.Model):
 
     @property
     def about(self) -> ArtifactVersion | Release:
-        """What the report is about."""
+        """The artifact version or release that the report describes."""
         subject = self.artifact_version or self.release
         if subject is None:
-            # The constraint forbids it.
-            raise ValueError("Evidence is about a version or a release.")
+            # Prevented by a database constraint.
+            raise ValueError("Evidence must belong to an artifact version or a release.")
         return subject
 
     @property
     def audit_stream(self) -> str:
-        """Events about evidence belong to what it is about."""
+        """Evidence events belong to the stream of the artifact version or release."""
         return self.about.audit_stream
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry: the hash of the raw bytes."""
+        """Identifies the evidence in audit events, including the hash of the file."""
         return {
             "type": "evidence",
             "id": self.pk,
@@ -188,12 +186,11 @@ class Evidence(models.Model):
 
     @property
     def audit_project(self) -> str:
-        """The project's slug."""
         return self.project.slug
 
 
 class ReportRun(models.Model):
-    """What a report ran, in its kind's own form; kept while it counts, to compare later ones with it."""
+    """The cases that a current report ran, in a kind-specific format; used to match later reruns."""
 
     evidence = models.OneToOneField(Evidence, models.CASCADE, primary_key=True, related_name="run")
     ran = models.BinaryField()
@@ -202,7 +199,7 @@ class ReportRun(models.Model):
     subjects = ArrayField(models.BigIntegerField(), default=list, db_default=models.Value([], _IDS))
     """Hashes of ``Parsed.subjects``."""
     path = models.CharField(max_length=MAX_PATH_LENGTH, blank=True, default="", db_default="")
-    """Where the sender had the file."""
+    """The file's path on the uploader's machine."""
 
     def __str__(self) -> str:
-        return f"what {self.evidence_id} ran"
+        return f"run of report {self.evidence_id}"

@@ -1,4 +1,4 @@
-"""Pins: an environment that was rolled back stays so until somebody lets it go."""
+"""Pins, which keep an environment at its rolled-back release until a user unpins it."""
 
 from django.conf import settings
 from django.db import models
@@ -8,15 +8,13 @@ from releases.models.change_request import ChangeRequest
 
 
 class PinQuerySet(models.QuerySet["Pin"]):
-    """Reads of pins."""
-
     def holding(self) -> "PinQuerySet":
-        """Return those that nobody has ended."""
+        """Return the pins that have not ended."""
         return self.filter(ended_at=None)
 
 
 class Pin(models.Model):
-    """After a rollback nothing but another rollback or an emergency change begins there."""
+    """Blocks promotions to an environment after a rollback. Rollbacks and emergency changes still start."""
 
     environment = models.ForeignKey(Environment, models.PROTECT, related_name="pins")
     change_request = models.OneToOneField(ChangeRequest, models.PROTECT, related_name="pin")
@@ -26,7 +24,7 @@ class Pin(models.Model):
     ended_by = models.ForeignKey(
         settings.AUTH_USER_MODEL, models.PROTECT, null=True, blank=True, related_name="+"
     )
-    """Empty where a newer rollback took its place."""
+    """Null if a newer rollback replaced the pin."""
 
     objects = PinQuerySet.as_manager()
 

@@ -1,4 +1,4 @@
-"""Policies: gates, approval rules and separation of duties, in versions that never change once published."""
+"""Policies: gates, approval rules and separation of duties, in versions that are immutable once published."""
 
 from typing import Any
 
@@ -10,7 +10,7 @@ from catalog.models.project import SLUG
 
 
 class Policy(models.Model):
-    """A named line of policy versions, shared by all projects."""
+    """A named series of policy versions, shared by all projects."""
 
     name = models.CharField(max_length=63, unique=True, validators=[SLUG])
     title = models.CharField(max_length=100)
@@ -31,7 +31,6 @@ class Policy(models.Model):
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         return {"type": "policy", "id": self.pk, "label": self.name}
 
     @property
@@ -41,20 +40,18 @@ class Policy(models.Model):
 
 
 class PolicyVersionQuerySet(models.QuerySet["PolicyVersion"]):
-    """Reads of versions."""
-
     def offered(self) -> "PolicyVersionQuerySet":
-        """Return what may be put in force: the newest published version of each policy."""
+        """Return the versions that can be activated: the newest published one of each policy."""
         published = self.filter(state=PolicyVersion.State.PUBLISHED)
         newest = published.order_by("policy_id", "-number").distinct("policy_id")
         return self.filter(pk__in=newest.values("pk")).select_related("policy")
 
 
 class PolicyVersion(models.Model):
-    """One document. A draft may be replaced; a published version never changes."""
+    """One policy document. A draft can be replaced; a published version is immutable."""
 
     class State(models.TextChoices):
-        """Published is not activated."""
+        """Publishing a version does not activate it."""
 
         DRAFT = "draft", "Draft"
         PUBLISHED = "published", "Published"
@@ -93,7 +90,6 @@ class PolicyVersion(models.Model):
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         return {
             "type": "policy-version",
             "id": self.pk,
@@ -108,7 +104,7 @@ class PolicyVersion(models.Model):
 
 
 class PolicyActivation(models.Model):
-    """A published version in force in an environment, from a moment to a moment."""
+    """The time span during which a published version is active in an environment."""
 
     environment = models.ForeignKey(Environment, models.PROTECT, related_name="policy_activations")
     policy_version = models.ForeignKey(PolicyVersion, models.PROTECT, related_name="activations")

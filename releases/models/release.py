@@ -13,21 +13,18 @@ if TYPE_CHECKING:
 
 VERSION = RegexValidator(
     r"^[A-Za-z0-9]([A-Za-z0-9.+_-]{0,126}[A-Za-z0-9])?\Z",
-    "Use letters, digits, dots, hyphens, plus signs and underscores, "
-    "beginning and ending with a letter or digit.",
+    "Use letters, digits, dots, hyphens, plus signs and underscores. Start and end with a letter or digit.",
 )
 
 
 class ReleaseQuerySet(models.QuerySet["Release"]):
-    """Reads of releases."""
-
     def visible_to(self, user: "User") -> "ReleaseQuerySet":
-        """Return the releases of the projects this account may see."""
+        """Return the releases in projects that the user can see."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
 
 class Release(models.Model):
-    """A set of artifact versions, sealed once."""
+    """An immutable set of artifact versions."""
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="releases")
     version = models.CharField(max_length=128, validators=[VERSION])
@@ -42,7 +39,7 @@ class Release(models.Model):
     objects = ReleaseQuerySet.as_manager()
 
     is_new = False
-    """Whether it was sealed just now, by whoever holds this instance."""
+    """Whether this instance was just created rather than loaded."""
 
     class Meta:
         ordering = ["-id"]
@@ -57,12 +54,10 @@ class Release(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The stream of events about this release."""
         return f"release/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         return {
             "type": "release",
             "id": self.pk,
@@ -72,7 +67,6 @@ class Release(models.Model):
 
     @property
     def audit_project(self) -> str:
-        """The project's slug."""
         return self.project.slug
 
 

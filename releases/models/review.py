@@ -1,4 +1,4 @@
-"""Post-implementation reviews: what an emergency change owes afterwards."""
+"""Post-implementation reviews of emergency changes."""
 
 from typing import TYPE_CHECKING
 
@@ -13,32 +13,30 @@ if TYPE_CHECKING:
 
 
 class ReviewOutcome(models.TextChoices):
-    """What came of it."""
+    """The result of a review."""
 
     ACCEPTED = "accepted", "Accepted"
-    FOLLOW_UP = "follow_up", "Something is left to do"
+    FOLLOW_UP = "follow_up", "Follow-up needed"
 
 
 class ReviewQuerySet(models.QuerySet["Review"]):
-    """Reads of reviews."""
-
     def open(self) -> "ReviewQuerySet":
-        """Return those that are still owed."""
+        """Return the reviews that are not completed."""
         return self.filter(reviewed_at=None)
 
     def overdue(self, at: "datetime | None" = None) -> "ReviewQuerySet":
-        """Return those that should have been done by that moment (now)."""
+        """Return the reviews that are overdue at that time (default: now)."""
         return self.open().filter(due_at__lte=at or timezone.now())
 
 
 class Review(models.Model):
-    """Somebody who neither asked for an emergency change nor made it looks at it afterwards."""
+    """The review of an emergency change by a user who was not involved in it."""
 
     change_request = models.OneToOneField(ChangeRequest, models.PROTECT, related_name="review")
     owner = models.ForeignKey(
         settings.AUTH_USER_MODEL, models.PROTECT, null=True, blank=True, related_name="reviews_owed"
     )
-    """Who has to do it; empty when nobody could be found."""
+    """The assigned reviewer; null if no eligible user was found."""
     opened_at = models.DateTimeField(auto_now_add=True)
     due_at = models.DateTimeField()
     outcome = models.CharField(max_length=10, choices=ReviewOutcome, blank=True)
@@ -74,5 +72,5 @@ class Review(models.Model):
 
     @property
     def is_overdue(self) -> bool:
-        """Whether it should have been done by now."""
+        """Whether the review is past its due date and not completed."""
         return self.reviewed_at is None and self.due_at <= timezone.now()

@@ -1,4 +1,4 @@
-"""Whose signatures on reports a project believes."""
+"""The signers whose signatures on reports a project accepts."""
 
 from typing import Any
 
@@ -9,28 +9,26 @@ from catalog.models import Project
 
 
 class TrustedSignerQuerySet(models.QuerySet["TrustedSigner"]):
-    """Reads of trusted signers."""
-
     def standing(self) -> "TrustedSignerQuerySet":
-        """Return those who are trusted now."""
+        """Return the signers that have not been removed."""
         return self.filter(removed_at=None)
 
 
 class TrustedSigner(models.Model):
-    """A public key, or an identity under a root of certificates. It is never changed, only removed."""
+    """A public key, or a certificate identity under a trust root. It can be removed but not edited."""
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="trusted_signers")
     name = models.CharField(max_length=100)
-    """What the project calls it; gates ask for it as `trust`."""
+    """The signer's name in the project; `trust` in gate expressions."""
     public_key = models.TextField(max_length=10_000, blank=True)
     """PEM; empty for an identity."""
     issuer = models.CharField(max_length=300, blank=True)
     identity = models.CharField(max_length=500, blank=True)
-    """The name in the certificate; `*` may stand behind the `@`."""
+    """The name in the certificate; `*` is allowed after the `@`."""
     repository = models.CharField(max_length=300, blank=True)
-    """Address or id of the repository that the certificate has to name; empty: any."""
+    """The URL or ID of the repository that the certificate must name; empty for any."""
     trusted_root = models.JSONField(null=True, blank=True)
-    """Empty for Sigstore's public one."""
+    """Null for Sigstore's public root."""
     added_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     added_at = models.DateTimeField(auto_now_add=True)
     removed_by = models.ForeignKey(
@@ -59,15 +57,12 @@ class TrustedSigner(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The stream of its events."""
         return f"trusted-signer/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         return {"type": "trusted-signer", "id": self.pk, "label": self.name}
 
     @property
     def audit_project(self) -> str:
-        """The project's slug."""
         return self.project.slug

@@ -1,4 +1,4 @@
-"""Waivers: what a gate has against a change, accepted by somebody for a while."""
+"""Waivers: gate failures that a user accepted for a limited time."""
 
 from typing import TYPE_CHECKING
 
@@ -17,34 +17,32 @@ if TYPE_CHECKING:
 
 
 class WaiverQuerySet(models.QuerySet["Waiver"]):
-    """Reads of waivers."""
-
     def visible_to(self, user: "User") -> "WaiverQuerySet":
-        """Return those in projects that this account may see."""
+        """Return the waivers in projects that the user can see."""
         if user.is_superuser and user.is_active:
             return self
         return self.filter(in_visible_project(user, "environment__project"))
 
     def standing(self, at: "datetime | None" = None) -> "WaiverQuerySet":
-        """Return those that hold at that moment (now)."""
+        """Return the waivers that are active at that time (default: now)."""
         return self.filter(ended_at=None, expires_at__gt=at or timezone.now())
 
 
 class Waiver(models.Model):
-    """One gate's no, accepted until a date: for one request, or for one version on an environment."""
+    """Accepts one gate's failure until a date, for one request or for one version in an environment."""
 
     change_request = models.ForeignKey(ChangeRequest, models.PROTECT, related_name="waivers")
-    """For which it holds, or on which it was given."""
+    """The request on which the waiver was granted."""
     environment = models.ForeignKey(Environment, models.PROTECT, related_name="waivers")
     artifact_version = models.ForeignKey(
         ArtifactVersion, models.PROTECT, null=True, blank=True, related_name="waivers"
     )
-    """Set: it holds for this version in every request for the environment."""
+    """If set, the waiver applies to this version in every request for the environment."""
     gate = models.CharField(max_length=100)
     outcome = models.CharField(max_length=12)
-    """What the gate answered when it was waived."""
+    """The gate's verdict when it was waived."""
     found = models.TextField()
-    """Why, in the gate's words."""
+    """The gate's message when it was waived."""
     scope = models.JSONField(null=True, blank=True)
     """Artifact version id (or "release") → the accepted violations. Null for waivers of older releases."""
     reason = models.TextField(max_length=2000)
@@ -53,7 +51,7 @@ class Waiver(models.Model):
     waived_at = models.DateTimeField(auto_now_add=True)
     expires_at = models.DateTimeField()
     ended_at = models.DateTimeField(null=True, blank=True)
-    """Set when somebody ended it before its time."""
+    """Set if the waiver was revoked before it expired."""
     ended_by = models.ForeignKey(
         settings.AUTH_USER_MODEL, models.PROTECT, null=True, blank=True, related_name="+"
     )
@@ -84,5 +82,5 @@ class Waiver(models.Model):
 
     @property
     def is_standing(self) -> bool:
-        """Whether it holds now."""
+        """Whether the waiver is neither revoked nor expired."""
         return self.ended_at is None and self.expires_at > timezone.now()

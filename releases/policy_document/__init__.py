@@ -1,4 +1,4 @@
-"""The policy document `gatehouse.policy/v1`: checked when it is saved, typed when it is used."""
+"""The policy document `gatehouse.policy/v1`: validated when saved, parsed into dataclasses when used."""
 
 from releases.policy_document.combine import is_baseline_name as is_baseline_name
 from releases.policy_document.document import SCHEMA as SCHEMA

@@ -1,4 +1,4 @@
-"""What one version of a policy says that another does not."""
+"""Compare two versions of a policy, section by section."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -9,7 +9,7 @@ from releases.policy_document.in_words import Section, sections_of
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """One section in both versions; None where a version has none."""
+    """One section in the old and the new version; None where a version lacks it."""
 
     name: str
     kind: str
@@ -19,7 +19,7 @@ class Change:
 
 
 def difference(old: Policy, new: Policy) -> list[Change]:
-    """Return every section of both, in the newer one's order, then what was taken away."""
+    """Return all sections in the new version's order, followed by the removed ones."""
     before, after = _by_name(sections_of(old)), _by_name(sections_of(new))
     names = [*after, *(name for name in before if name not in after)]
     return [_change(before.get(name), after.get(name)) for name in names]
@@ -30,13 +30,13 @@ def _by_name(sections: Iterable[Section]) -> dict[tuple[str, str], Section]:
 
 
 def _change(old: Section | None, new: Section | None) -> Change:
-    present = new or old
-    if present is None:
-        raise ValueError("A section is in one of the two.")
+    section = new or old
+    if section is None:
+        raise ValueError("The section must exist in at least one version.")
     if old is None:
         change = "added"
     elif new is None:
         change = "removed"
     else:
         change = "unchanged" if old == new else "changed"
-    return Change(present.name, present.kind, change, old, new)
+    return Change(section.name, section.kind, change, old, new)

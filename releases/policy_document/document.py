@@ -1,4 +1,4 @@
-"""A policy as the rest of the code reads it: immutable and typed."""
+"""The parsed, immutable form of a policy document."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
@@ -24,14 +24,14 @@ from releases.gates.gate import AppliesTo, Gate, OnFail, OnInconclusive
 
 SCHEMA: Final = "gatehouse.policy/v1"
 SMALLEST_GROUP: Final = 30
-"""Cases a group must have where a fairness gate does not say otherwise."""
+"""The default minimum number of cases per group in a fairness gate."""
 
 READ_BY: Final = {"fairness": "fairness", "licenses": "sbom"}
-"""Questions that know by themselves which kind of evidence they read."""
+"""Gate types with a fixed evidence kind."""
 
 
 class UnknownAuthors(StrEnum):
-    """What to do when the portal cannot tell who wrote an item of the release."""
+    """How to treat a release item whose author has no account."""
 
     BLOCK = "block"
     ALLOW = "allow"
@@ -39,7 +39,7 @@ class UnknownAuthors(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class ApprovalRule:
-    """`required` different people who hold a role, belong to a team or are named."""
+    """Requires `required` different users who match one of the roles, teams or usernames."""
 
     name: str
     required: int
@@ -51,7 +51,7 @@ class ApprovalRule:
 
 @dataclass(frozen=True, slots=True)
 class Requires:
-    """The release was verified in these environments, and ran there for `soak_hours`."""
+    """The release must have been verified in these environments and have run there for `soak_hours`."""
 
     verified_in: tuple[str, ...] = ()
     soak_hours: int | None = None
@@ -64,7 +64,7 @@ class Requires:
 
 
 class Jump(StrEnum):
-    """How far apart two versions are, by their numbers."""
+    """The size of a change between two semantic versions."""
 
     PATCH = "patch"
     MINOR = "minor"
@@ -73,13 +73,13 @@ class Jump(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Standard:
-    """Which changes approve themselves. Empty means that it does not matter.
+    """The conditions for a standard change, which needs no approval. An empty condition is ignored.
 
     Attributes:
-        risk_tiers: of the project.
-        touches: what else must not be changed.
-        max_artifacts: how many may change at once.
-        largest_jump: between what runs there and what would.
+        risk_tiers: the allowed risk tiers of the project.
+        touches: the artifacts that may change.
+        max_artifacts: how many artifacts may change at once.
+        largest_jump: the largest allowed change from the deployed version.
     """
 
     risk_tiers: tuple[str, ...] = ()
@@ -90,13 +90,13 @@ class Standard:
 
 @dataclass(frozen=True, slots=True)
 class Emergency:
-    """What holds for an emergency change.
+    """The settings for emergency changes.
 
     Attributes:
-        approvals: its own rules; None: those of every other change.
-        review_within_hours: how soon somebody who had no part in it looks at it afterwards.
-        needs_incident: whether it has to name what it mends. Policies that say nothing of emergencies are
-            older than that.
+        approvals: separate approval rules; None to use the regular ones.
+        review_within_hours: the deadline for the post-implementation review.
+        needs_incident: whether an incident is required. False for policies without an emergency
+            section.
     """
 
     approvals: tuple[ApprovalRule, ...] | None = None
@@ -106,7 +106,7 @@ class Emergency:
 
 @dataclass(frozen=True, slots=True)
 class Policy:
-    """One version of a policy. That nobody approves their own change, no policy can change."""
+    """One version of a policy. No policy can allow users to approve their own changes."""
 
     gates: tuple[Gate, ...]
     approvals: tuple[ApprovalRule, ...]
@@ -119,9 +119,9 @@ class Policy:
     description: str = ""
     emergency: Emergency = Emergency()
     rollback: tuple[ApprovalRule, ...] | None = None
-    """Its own approval rules; None: those of every other change."""
+    """Separate approval rules for rollbacks; None to use the regular ones."""
     takes_back_by_itself: bool = False
-    """Whether the portal asks for the way back when a change fails its verification."""
+    """Whether Gatehouse submits a rollback automatically when a change fails verification."""
     standard: Standard | None = None
     baseline_requires: tuple[Requires, ...] = ()
     """The `requires` sections of a combined policy, each with its own soak time."""
@@ -133,25 +133,25 @@ class Policy:
 
     @property
     def every_rule(self) -> tuple[ApprovalRule, ...]:
-        """All for which anybody signs, in emergencies and on the way back too."""
+        """All approval rules, including those for emergency changes and rollbacks."""
         return (*self.approvals, *(self.emergency.approvals or ()), *(self.rollback or ()))
 
     def of_kind(self, kind: str) -> "Policy":
-        """Return the policy as it holds for such a change: some kinds may have rules of their own."""
-        own = {"emergency": self.emergency.approvals, "rollback": self.rollback}.get(kind)
-        # One step back: what was taken back is not taken back again.
-        by_itself = self.takes_back_by_itself and kind != "rollback"
-        approvals = self.approvals if own is None else own
-        return replace(self, approvals=approvals, takes_back_by_itself=by_itself)
+        """Return the policy with the approval rules for this kind of change."""
+        own_rules = {"emergency": self.emergency.approvals, "rollback": self.rollback}.get(kind)
+        # A rollback is never rolled back automatically.
+        is_automatic = self.takes_back_by_itself and kind != "rollback"
+        approvals = self.approvals if own_rules is None else own_rules
+        return replace(self, approvals=approvals, takes_back_by_itself=is_automatic)
 
     @classmethod
     def from_document(cls, document: Mapping[str, Any]) -> Self:
-        """Return the policy of a document that `validate` found nothing wrong with.
+        """Parse a document that passed `validate`.
 
-        Raises ValueError for another schema, so that a later format is never half understood.
+        Raises ValueError for any other schema, so that a newer format is never partly understood.
         """
         if document.get("schema") != SCHEMA:
-            raise ValueError(f"This is no {SCHEMA} document.")
+            raise ValueError(f"This is not a {SCHEMA} document.")
         separation = document.get("separation_of_duties", {})
         return cls(
             gates=tuple(_gate(gate) for gate in document["gates"]),
@@ -178,7 +178,7 @@ class Policy:
 
 def _gate(gate: Mapping[str, Any]) -> Gate:
     applies_to = gate.get("applies_to", {})
-    of_itself = next((kind for question, kind in READ_BY.items() if question in gate), None)
+    implied_kind = next((kind for gate_type, kind in READ_BY.items() if gate_type in gate), None)
     return Gate(
         name=gate["name"],
         expression=gate.get("expression", ""),
@@ -187,7 +187,7 @@ def _gate(gate: Mapping[str, Any]) -> Gate:
             kinds=tuple(applies_to.get("kinds", ())),
             artifacts=tuple(applies_to.get("artifacts", ())),
         ),
-        evidence=gate.get("evidence") or of_itself,
+        evidence=gate.get("evidence") or implied_kind,
         on_fail=OnFail(gate.get("on_fail", "block")),
         satisfied_by=gate.get("satisfied_by"),
         excused_by=gate.get("excused_by"),
@@ -205,54 +205,54 @@ def _gate(gate: Mapping[str, Any]) -> Gate:
 
 def _compare(compare: Mapping[str, Any]) -> Compare:
     return Compare(
-        metrics=tuple(_threshold(each) for each in compare["metrics"]),
+        metrics=tuple(_threshold(metric) for metric in compare["metrics"]),
         no_champion=NoChampion(compare.get("no_champion", "block")),
     )
 
 
-def _threshold(each: Mapping[str, Any]) -> MetricThreshold:
+def _threshold(metric: Mapping[str, Any]) -> MetricThreshold:
     return MetricThreshold(
-        metric=each["metric"],
-        greater_is_better=each["greater_is_better"],
-        slice=each.get("slice", ""),
-        threshold=_decimal(each.get("threshold")),
-        min_absolute_change=_decimal(each.get("min_absolute_change")),
-        min_relative_change=_decimal(each.get("min_relative_change")),
+        metric=metric["metric"],
+        greater_is_better=metric["greater_is_better"],
+        slice=metric.get("slice", ""),
+        threshold=_decimal(metric.get("threshold")),
+        min_absolute_change=_decimal(metric.get("min_absolute_change")),
+        min_relative_change=_decimal(metric.get("min_relative_change")),
     )
 
 
-def _reproducibility(asked: Mapping[str, Any]) -> Reproducibility:
+def _reproducibility(section: Mapping[str, Any]) -> Reproducibility:
     return Reproducibility(
-        checks=tuple(CheckName(name) for name in asked.get("checks", EVERY_CHECK)),
-        dataset_strength=Strength(asked.get("dataset_strength", "strong")),
+        checks=tuple(CheckName(name) for name in section.get("checks", EVERY_CHECK)),
+        dataset_strength=Strength(section.get("dataset_strength", "strong")),
     )
 
 
-def _fairness(asked: Mapping[str, Any]) -> Fairness:
-    ratio, difference = _decimal(asked.get("min_ratio")), _decimal(asked.get("max_difference"))
+def _fairness(section: Mapping[str, Any]) -> Fairness:
+    ratio, difference = _decimal(section.get("min_ratio")), _decimal(section.get("max_difference"))
     if ratio is None and difference is None:
         ratio = FOUR_FIFTHS
     return Fairness(
-        metric=asked.get("metric", "selection_rate"),
+        metric=section.get("metric", "selection_rate"),
         min_ratio=ratio,
         max_difference=difference,
-        min_n=asked.get("min_n", SMALLEST_GROUP),
-        attributes=tuple(asked.get("attributes", ())),
-        small_slices=SmallSlices(asked.get("small_slices", "block")),
+        min_n=section.get("min_n", SMALLEST_GROUP),
+        attributes=tuple(section.get("attributes", ())),
+        small_slices=SmallSlices(section.get("small_slices", "block")),
     )
 
 
-def _licenses(asked: Mapping[str, Any]) -> Licenses:
+def _licenses(section: Mapping[str, Any]) -> Licenses:
     return Licenses(
-        allow=tuple(asked.get("allow", ())),
-        deny=tuple(asked.get("deny", ())),
-        unknown=UnknownLicenses(asked.get("unknown", "block")),
-        excepted=tuple(asked.get("except", ())),
+        allow=tuple(section.get("allow", ())),
+        deny=tuple(section.get("deny", ())),
+        unknown=UnknownLicenses(section.get("unknown", "block")),
+        excepted=tuple(section.get("except", ())),
     )
 
 
-def _decimal(written: str | int | None) -> Decimal | None:
-    return None if written is None else Decimal(written)
+def _decimal(value: str | int | None) -> Decimal | None:
+    return None if value is None else Decimal(value)
 
 
 def _approval(rule: Mapping[str, Any]) -> ApprovalRule:
@@ -279,9 +279,9 @@ def _standard(standard: Mapping[str, Any]) -> Standard:
 
 
 def _emergency(emergency: Mapping[str, Any]) -> Emergency:
-    own = emergency.get("approvals")
+    own_rules = emergency.get("approvals")
     return Emergency(
-        approvals=None if own is None else tuple(_approval(rule) for rule in own),
+        approvals=None if own_rules is None else tuple(_approval(rule) for rule in own_rules),
         review_within_hours=emergency.get("review_within_hours", 72),
         needs_incident=True,
     )

@@ -1,4 +1,4 @@
-"""What can be said about a gate before there is a release: does it compile, can it ever pass."""
+"""Static validation of gates: whether they compile and can ever pass."""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
@@ -10,7 +10,7 @@ from releases.gates.references import Reference, references_of
 from releases.parsers.known import kind_named
 from releases.policy_document.problems import PolicyProblem, hint
 
-#: What expressions may read besides the evidence's facts.
+# The fields available to expressions, besides the evidence's facts.
 FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
     "item": ("artifact", "digest", "kind", "labels", "version"),
     "release": ("project", "version"),
@@ -28,13 +28,13 @@ FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
 }
 
 _EVERYWHERE: Final = ("signed_by", "form", "made_at")
-"""Facts that reports of any kind may have beside their own."""
+"""Facts that reports of any kind may have."""
 
 
 def gate_problems(
     gates: Collection[Gate], known_evidence_kinds: Collection[str] | None
 ) -> Iterator[PolicyProblem]:
-    """Yield what is wrong with the gates, each by itself."""
+    """Yield the problems of each gate."""
     for index, gate in enumerate(gates):
         path = f"$.gates[{index}]"
         yield from _evidence(path, gate, known_evidence_kinds)
@@ -51,46 +51,49 @@ def _evidence(path: str, gate: Gate, known: Collection[str] | None) -> Iterator[
     if gate.evidence is None:
         if gate.max_age_hours is not None:
             yield PolicyProblem(
-                f"{path}.max_age_hours", "A gate that reads no evidence has no age to check."
+                f"{path}.max_age_hours", "This gate reads no evidence. Remove max_age_hours."
             )
     elif known is not None and gate.evidence not in known:
-        sentence = f"There is no evidence of kind {gate.evidence}; {hint(gate.evidence, known)}"
-        yield PolicyProblem(f"{path}.evidence", sentence)
+        message = f"Unknown evidence kind {gate.evidence}; {hint(gate.evidence, known)}"
+        yield PolicyProblem(f"{path}.evidence", message)
 
 
 def _excuses(path: str, gate: Gate) -> Iterator[PolicyProblem]:
     if gate.excused_by and gate.evidence != "vulnerabilities":
         yield PolicyProblem(
             f"{path}.excused_by",
-            "Only vulnerabilities can be excused: the gate has to read that kind.",
+            "excused_by requires a gate that reads the evidence kind vulnerabilities.",
         )
 
 
 def _other_questions(path: str, gate: Gate) -> Iterator[PolicyProblem]:
     if gate.on_inconclusive is not OnInconclusive.BLOCK:
-        sentence = "Only an expression can read a report that says nothing by itself."
-        yield PolicyProblem(f"{path}.on_inconclusive", sentence)
-    own = "fairness" if gate.fairness else "sbom" if gate.licenses else None
+        message = "Only a gate with an expression can read an inconclusive report."
+        yield PolicyProblem(f"{path}.on_inconclusive", message)
+    implied_kind = "fairness" if gate.fairness else "sbom" if gate.licenses else None
     if gate.compare and gate.evidence:
         yield from _compared(path, gate.compare, gate.evidence)
-    elif gate.evidence != own:
-        sentence = "Leave it out: this gate knows by itself what it reads."
-        yield PolicyProblem(f"{path}.evidence", sentence)
-    for index, each in enumerate(gate.compare.metrics if gate.compare else ()):
-        where = f"{path}.compare.metrics[{index}]"
-        if each.threshold is None and not each.needs_champion:
+    elif gate.evidence != implied_kind:
+        message = "Remove evidence: this type of gate selects its own evidence."
+        yield PolicyProblem(f"{path}.evidence", message)
+    for index, threshold in enumerate(gate.compare.metrics if gate.compare else ()):
+        metric_path = f"{path}.compare.metrics[{index}]"
+        if threshold.threshold is None and not threshold.needs_champion:
             yield PolicyProblem(
-                where,
-                "Say threshold, min_absolute_change or min_relative_change, or several of them.",
+                metric_path,
+                "Set at least one of threshold, min_absolute_change and min_relative_change.",
             )
-        if each.slice and "=" not in each.slice:
-            yield PolicyProblem(f"{where}.slice", f"{each.slice} is no slice: attribute=value.")
+        if threshold.slice and "=" not in threshold.slice:
+            yield PolicyProblem(
+                f"{metric_path}.slice",
+                f"{threshold.slice} is not a valid slice. Use attribute=value.",
+            )
 
 
 def _compared(path: str, compare: Compare, kind: str) -> Iterator[PolicyProblem]:
-    for index, each in enumerate(compare.metrics):
-        if said := _unknown_fact(kind, each.metric.split(".")):
-            yield PolicyProblem(f"{path}.compare.metrics[{index}].metric", said)
+    for index, threshold in enumerate(compare.metrics):
+        if message := _unknown_fact(kind, threshold.metric.split(".")):
+            yield PolicyProblem(f"{path}.compare.metrics[{index}].metric", message)
 
 
 def _expression(path: str, gate: Gate) -> Iterator[PolicyProblem]:
@@ -101,8 +104,8 @@ def _expression(path: str, gate: Gate) -> Iterator[PolicyProblem]:
         return
     references = references_of(gate.expression)
     problems = (_reference(gate, reference) for reference in references)
-    for sentence in dict.fromkeys(filter(None, problems)):
-        yield PolicyProblem(path, sentence)
+    for message in dict.fromkeys(filter(None, problems)):
+        yield PolicyProblem(path, message)
     if not references:
         try:
             always = rule.holds({})
@@ -113,20 +116,20 @@ def _expression(path: str, gate: Gate) -> Iterator[PolicyProblem]:
 
 
 def _unknown_fact(kind: str, steps: Sequence[str | int]) -> str | None:
-    """Return what is wrong with reading that fact of that kind; nothing where reports name their own."""
+    """Return an error if the kind has no such fact. Kinds with free-form facts accept any name."""
     known = kind_named(kind).facts
     if not steps or not known or steps[0] in known or steps[0] in _EVERYWHERE:
         return None
-    return f"Reports of kind {kind} have no {steps[0]}; {hint(str(steps[0]), known)}"
+    return f"Reports of kind {kind} have no field {steps[0]}; {hint(str(steps[0]), known)}"
 
 
 def _reference(gate: Gate, reference: Reference) -> str | None:
-    """Return what is wrong with reading that value in that gate, if anything."""
+    """Return an error if the gate cannot read the referenced value."""
     if reference.root == "evidence":
         if gate.evidence is None:
-            return "The expression reads evidence, but the gate names no kind of evidence."
+            return "The expression reads evidence, but the gate specifies no evidence kind."
         return _unknown_fact(gate.evidence, reference.steps)
     fields = FIELDS[reference.root]
     if reference.steps and reference.steps[0] not in fields:
-        return f"{reference.root} has no {reference.steps[0]}; it has {', '.join(fields)}."
+        return f"{reference.root} has no field {reference.steps[0]}. Available fields: {', '.join(fields)}."
     return None

@@ -1,4 +1,4 @@
-"""A policy as people read it: one sentence per thing it asks for."""
+"""Human-readable descriptions of a policy, one sentence per requirement."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -26,17 +26,17 @@ from releases.policy_document.document import ApprovalRule, Policy, UnknownAutho
 _KINDS: Final = {
     "image": "container image",
     "model": "model",
-    "dataset": "data set",
+    "dataset": "dataset",
     "package": "package",
     "chart": "chart",
     "file": "file",
 }
 _HOURS_OF_A_DAY: Final = 24
 _NEVER_ONES_OWN: Final = (
-    "Nobody approves their own change: not the requester, not the sealer, not an author. "
-    "No policy can change that."
+    "The requester, the release creator and the authors cannot approve their own change. No "
+    "policy can allow it."
 )
-#: The order in which people write a document; the database keeps none.
+# The conventional order of fields; the database does not preserve any.
 _ORDER: Final = (
     "schema", "description", "gates", "requires", "approvals", "standard", "emergency", "rollback",
     "separation_of_duties", "approval_ttl_hours", "request_ttl_hours", "review_within_hours",
@@ -54,7 +54,7 @@ _ORDER: Final = (
 
 @dataclass(frozen=True, slots=True)
 class Section:
-    """One thing that a policy says: a gate, an approval rule, or a setting."""
+    """One part of a policy: a gate, an approval rule or a setting."""
 
     kind: str
     key: str
@@ -65,23 +65,23 @@ class Section:
 
 
 def laid_out(document: Any) -> Any:
-    """Return the document with its members in the order in which people write them."""
+    """Return the document with its fields in the conventional order."""
     if isinstance(document, Mapping):
         known = [name for name in _ORDER if name in document]
         rest = [name for name in document if name not in _ORDER]
         return {name: laid_out(document[name]) for name in [*known, *rest]}
     if isinstance(document, list):
-        return [laid_out(one) for one in document]
+        return [laid_out(child) for child in document]
     return document
 
 
 def gates_in_words(policy: Policy) -> list[Section]:
-    """Return what must hold before people are asked."""
+    """Describe the gates."""
     return [_gate(gate) for gate in policy.gates]
 
 
 def rules_in_words(policy: Policy) -> list[Section]:
-    """Return who signs."""
+    """Describe the approval rules."""
     return [
         Section("Approval rule", rule.name, rule.title or rule.name, (who_signs(rule),))
         for rule in policy.approvals
@@ -89,117 +89,126 @@ def rules_in_words(policy: Policy) -> list[Section]:
 
 
 def reports_asked(policy: Policy, kind: str) -> list[str]:
-    """Return what people call the reports without which no artifact of that kind passes."""
-    asking = (each for each in policy.gates if kind in (each.applies_to.kinds or [kind]))
-    return list(dict.fromkeys(report_name(each.evidence) for each in asking if each.evidence))
+    """Return the display names of the reports required for an artifact of that kind."""
+    gates = (gate for gate in policy.gates if kind in (gate.applies_to.kinds or [kind]))
+    return list(dict.fromkeys(report_name(gate.evidence) for gate in gates if gate.evidence))
 
 
 def in_short(policy: Policy, kind: str) -> str:
-    """Return how much is asked before such an artifact goes on."""
-    asked = []
+    """Summarize the number of reports and approvals required for an artifact of that kind."""
+    requirements = []
     if reports := len(reports_asked(policy, kind)):
-        asked.append("1 report" if reports == 1 else f"{reports} reports")
-    if people := sum(rule.required for rule in policy.approvals):
-        asked.append("1 signature" if people == 1 else f"{people} signatures")
-    return " and ".join(asked) or "nothing"
+        requirements.append("1 report" if reports == 1 else f"{reports} reports")
+    if approvers := sum(rule.required for rule in policy.approvals):
+        requirements.append("1 approval" if approvers == 1 else f"{approvers} approvals")
+    return " and ".join(requirements) or "nothing"
 
 
 def duties_in_words(policy: Policy) -> list[str]:
-    """Return who may not sign, and how long signatures and requests last."""
+    """Describe separation of duties and the time limits."""
     return [
         _NEVER_ONES_OWN,
-        "As long as nobody knows who wrote an item, nobody may sign."
+        "Approval is blocked while the author of an item is unknown."
         if policy.unknown_authors == UnknownAuthors.BLOCK
-        else "If nobody knows who wrote an item, whoever holds the role may sign nevertheless.",
+        else "Approval is allowed even if the author of an item is unknown.",
         *lifetimes_in_words(policy),
     ]
 
 
 def lifetimes_in_words(policy: Policy) -> list[str]:
-    """Return how long signatures and requests last."""
+    """Describe when approvals and requests expire."""
     sentences = []
     if policy.approval_ttl_hours:
-        sentences.append(f"An approval runs out after {_hours(policy.approval_ttl_hours)}.")
+        sentences.append(f"An approval expires after {_hours(policy.approval_ttl_hours)}.")
     if policy.request_ttl_hours:
         sentences.append(
             f"A change request that is not approved expires after {_hours(policy.request_ttl_hours)}."
         )
     if policy.missed_start_hours:
         sentences.append(
-            "An approved change that could not begin on time expires "
+            "An approved change that misses its start time expires "
             f"{_hours(policy.missed_start_hours)} later."
         )
     if policy.newer_supersedes:
-        sentences.append("An approved change gives way to a newer one that contains all of it.")
+        sentences.append(
+            "An approved change is superseded by a newer one that contains all of its artifacts."
+        )
     return sentences
 
 
 def requires_in_words(policy: Policy) -> list[str]:
-    """Return where the release must have been before."""
-    places = policy.requires.verified_in
-    if not places:
+    """Describe the environments that a release must pass first."""
+    environments = policy.requires.verified_in
+    if not environments:
         return []
-    sentences = [f"The same release was deployed to {_listed(places, 'and')} and verified there."]
+    sentences = [
+        f"The same release was deployed to {_listed(environments, 'and')} and verified there."
+    ]
     if policy.requires.soak_hours:
         sentences.append(f"It has run there for {_hours(policy.requires.soak_hours)}.")
     return sentences
 
 
 def standard_in_words(policy: Policy) -> list[str]:
-    """Return which changes approve themselves."""
+    """Describe the conditions for standard changes."""
     standard = policy.standard
     if standard is None:
         return []
-    always = "every gate passes without a remark, nothing goes back"
-    sentences = [f"A promotion goes without a signature if {always}, and all of this holds:"]
+    always = "every gate passes without a warning, nothing is downgraded"
+    sentences = [f"A promotion needs no approval if {always}, and all of these conditions are met:"]
     if standard.risk_tiers:
-        sentences.append(f"The project's risk is {_listed(standard.risk_tiers, 'or')}.")
+        sentences.append(f"The project's risk tier is {_listed(standard.risk_tiers, 'or')}.")
     if standard.max_artifacts is not None:
-        sentences.append(f"At most {standard.max_artifacts} of the artifacts there change.")
+        sentences.append(f"At most {standard.max_artifacts} of the deployed artifacts change.")
     if standard.touches != AppliesTo():
-        sentences.append(f"What changes is {_about(standard.touches).removeprefix('every ')}.")
+        sentences.append(
+            f"Changes are limited to: {_about(standard.touches).removeprefix('every ')}."
+        )
     if standard.largest_jump is not None:
-        sentences.append(f"No version goes further than a {standard.largest_jump} step.")
+        sentences.append(f"No version changes by more than a {standard.largest_jump} step.")
     return sentences
 
 
 def rollbacks_in_words(policy: Policy) -> list[str]:
-    """Return who signs for the way back, where the policy says so."""
+    """Describe the approval rules for rollbacks."""
     rules = policy.rollback or ()
-    said = [f"{rule.title or rule.name}: {who_signs(rule)}" for rule in rules]
-    said = said or ["Nobody is asked before it."]
+    lines = [f"{rule.title or rule.name}: {who_signs(rule)}" for rule in rules]
+    lines = lines or ["No approval is required."]
     if policy.takes_back_by_itself:
-        said.append("When a change fails its verification, the portal asks for it by itself.")
-    return said
+        lines.append("Gatehouse submits a rollback automatically when a change fails verification.")
+    return lines
 
 
 def emergencies_in_words(policy: Policy) -> list[str]:
-    """Return what holds for emergency changes."""
+    """Describe the rules for emergency changes."""
     emergency = policy.emergency
     sentences = []
     if emergency.approvals is not None:
         sentences = [
             f"{rule.title or rule.name}: {who_signs(rule)}" for rule in emergency.approvals
         ]
-        sentences = sentences or ["Nobody is asked before it."]
+        sentences = sentences or ["No approval is required."]
     if emergency.needs_incident:
-        sentences.append("It names the incident that it mends.")
+        sentences.append("An incident must be specified.")
     return [
         *sentences,
-        f"Somebody who had no part in it reviews it within {_hours(emergency.review_within_hours)}.",
+        f"A user who was not involved must review the change within {_hours(emergency.review_within_hours)}.",
     ]
 
 
 def sections_of(policy: Policy) -> list[Section]:
-    """Return everything that the policy says, for comparing two."""
+    """Return every section of the policy, for comparing versions."""
     sections = [*gates_in_words(policy), *rules_in_words(policy)]
     if required := requires_in_words(policy):
         sections.append(
-            Section("Requirement", "requires", "Before this environment", tuple(required))
+            Section("Requirement", "requires", "Promotion requirements", tuple(required))
         )
     sections.append(
         Section(
-            "Rules about people", "duties", "Separation of duties", tuple(duties_in_words(policy))
+            "Approver restrictions",
+            "duties",
+            "Separation of duties",
+            tuple(duties_in_words(policy)),
         )
     )
     if standard := standard_in_words(policy):
@@ -207,23 +216,23 @@ def sections_of(policy: Policy) -> list[Section]:
             Section("Standard changes", "standard", "Standard changes", tuple(standard))
         )
     if policy.rollback is not None:
-        said = tuple(rollbacks_in_words(policy))
-        sections.append(Section("Rollbacks", "rollback", "The way back", said))
+        lines = tuple(rollbacks_in_words(policy))
+        sections.append(Section("Rollbacks", "rollback", "Rollbacks", lines))
     if policy.emergency.needs_incident:
-        said = tuple(emergencies_in_words(policy))
-        sections.append(Section("Emergencies", "emergency", "Emergency changes", said))
+        lines = tuple(emergencies_in_words(policy))
+        sections.append(Section("Emergencies", "emergency", "Emergency changes", lines))
     if policy.description:
         sections.append(Section("Text", "description", "Description", (policy.description,)))
     return sections
 
 
 def _gate(gate: Gate) -> Section:
-    about = _about(gate.applies_to)
-    sentences = [f"For {about} of the release.", *_reads(gate), *_asks(gate)]
+    scope = _about(gate.applies_to)
+    sentences = [f"Applies to {scope} in the release.", *_reads(gate), *_asks(gate)]
     if gate.require_ci:
         sentences.append("Requires evidence from CI: a manually uploaded report blocks.")
     if gate.on_fail == OnFail.WARN:
-        sentences.append("A definite no only warns.")
+        sentences.append("A failure only produces a warning.")
     remedy = gate.satisfied_by or _remedy(gate)
     return Section(
         "Gate", gate.name, gate.title or gate.name, tuple(sentences), gate.expression, remedy
@@ -237,70 +246,76 @@ def _reads(gate: Gate) -> list[str]:
         return []
     if not gate.evidence:
         has_card = reads(gate.expression, "card")
-        return ["Reads its model card; without one it blocks." if has_card else "Reads no report."]
+        return [
+            "Reads the model card, and blocks if there is none." if has_card else "Reads no report."
+        ]
     age = f", at most {_hours(gate.max_age_hours)} old" if gate.max_age_hours else ""
-    said = [
-        f"Reads the newest {report_name(gate.evidence)} of each check{age}; without one it blocks."
+    lines = [
+        f"Reads the newest {report_name(gate.evidence)} of each check{age}, and blocks if there is none."
     ]
     if gate.on_inconclusive == OnInconclusive.READ:
-        said.append("A report that says nothing by itself is read all the same, value by value.")
+        lines.append("The values of an inconclusive report are evaluated anyway.")
     if gate.excused_by:
-        said.append(
-            "Vulnerabilities that somebody with the right to do so has excused do not count."
-        )
-    return said
+        lines.append("Vulnerabilities suppressed by an authorized VEX statement are ignored.")
+    return lines
 
 
 def _asks(gate: Gate) -> list[str]:
     if gate.compare:
         return _compares(gate.compare)
     if gate.reproducibility:
-        points = _listed((TITLES[name].lower() for name in gate.reproducibility.checks), "and")
+        checks = _listed((TITLES[name].lower() for name in gate.reproducibility.checks), "and")
         weak = gate.reproducibility.dataset_strength == Strength.WEAK
-        digests = " MLflow's own digest of the data is enough." if weak else ""
-        return [f"Asks whether somebody could train it again: {points}.{digests}"]
+        digests = " MLflow's default dataset digest is accepted." if weak else ""
+        return [f"Checks that the training is reproducible: {checks}.{digests}"]
     if gate.licenses:
         return _is_licensed(gate.licenses)
     return _is_fair(gate.fairness) if gate.fairness else []
 
 
 def _compares(compare: Compare) -> list[str]:
-    sentences = ["Compares it with the version that serves in the environment now."]
-    sentences += [_threshold(each) for each in compare.metrics]
-    if any(each.needs_champion for each in compare.metrics):
+    sentences = ["Compares the item with the version deployed in the environment."]
+    sentences += [_threshold(metric) for metric in compare.metrics]
+    if any(metric.needs_champion for metric in compare.metrics):
         sentences.append(
-            "Where nothing serves yet, there is nothing to compare with, and it passes."
+            "Passes if no version is deployed yet."
             if compare.no_champion == NoChampion.PASS
-            else "Where nothing serves yet, it blocks."
+            else "Blocks if no version is deployed yet."
         )
     return sentences
 
 
-def _threshold(each: MetricThreshold) -> str:
+def _threshold(threshold: MetricThreshold) -> str:
     parts = []
-    if each.threshold is not None:
+    if threshold.threshold is not None:
         parts.append(
-            f"{'at least' if each.greater_is_better else 'at most'} {plain(each.threshold)}"
+            f"{'at least' if threshold.greater_is_better else 'at most'} {plain(threshold.threshold)}"
         )
-    if each.min_absolute_change is not None:
-        parts.append(_better(each.min_absolute_change, plain(abs(each.min_absolute_change))))
-    if each.min_relative_change is not None:
-        share = f"{plain(abs(each.min_relative_change) * 100)} %"
-        parts.append(_better(each.min_relative_change, share))
-    of_slice = f" for {each.slice}" if each.slice else ""
-    direction = "greater" if each.greater_is_better else "smaller"
-    return f"{each.metric}{of_slice} ({direction} is better): {_listed(parts, 'and')}."
+    if threshold.min_absolute_change is not None:
+        parts.append(
+            _better(threshold.min_absolute_change, plain(abs(threshold.min_absolute_change)))
+        )
+    if threshold.min_relative_change is not None:
+        share = f"{plain(abs(threshold.min_relative_change) * 100)} %"
+        parts.append(_better(threshold.min_relative_change, share))
+    of_slice = f" for {threshold.slice}" if threshold.slice else ""
+    direction = "greater" if threshold.greater_is_better else "smaller"
+    return f"{threshold.metric}{of_slice} ({direction} is better): {_listed(parts, 'and')}."
 
 
 def _better(change: Decimal, amount: str) -> str:
     if change > 0:
-        return f"better than there by {amount}"
-    return f"worse than there by at most {amount}" if change else "not worse than there"
+        return f"better than the deployed version by {amount}"
+    return (
+        f"worse than the deployed version by at most {amount}"
+        if change
+        else "not worse than the deployed version"
+    )
 
 
 def _is_fair(rule: Fairness) -> list[str]:
     groups = f"the groups of {_listed(rule.attributes, 'and')}" if rule.attributes else "all groups"
-    small = "are left out" if rule.small_slices == SmallSlices.LEAVE_OUT else "block"
+    small = "are ignored" if rule.small_slices == SmallSlices.LEAVE_OUT else "block"
     return [
         f"Compares {rule.metric} between {groups}: {rule_in_words(rule)}.",
         f"Groups with fewer than {rule.min_n} cases {small}.",
@@ -310,42 +325,42 @@ def _is_fair(rule: Fairness) -> list[str]:
 def _is_licensed(rule: Licenses) -> list[str]:
     sentences = []
     if rule.allow:
-        sentences.append(f"Components may be under {_listed(rule.allow, 'or')} only.")
+        sentences.append(f"Allowed licenses: {_listed(rule.allow, 'or')}.")
     if rule.deny:
-        sentences.append(f"No component may be under {_listed(rule.deny, 'or')}.")
+        sentences.append(f"Denied licenses: {_listed(rule.deny, 'or')}.")
     if rule.excepted:
-        sentences.append(f"Looked at by people, and excepted: {_listed(rule.excepted, 'and')}.")
-    does = "pass" if rule.unknown == UnknownLicenses.ALLOW else "block"
-    return [*sentences, f"Components without a known licence {does}."]
+        sentences.append(f"Exempt after manual review: {_listed(rule.excepted, 'and')}.")
+    effect = "pass" if rule.unknown == UnknownLicenses.ALLOW else "block"
+    return [*sentences, f"Components without a known license {effect}."]
 
 
 def _remedy(gate: Gate) -> str:
     if gate.compare:
-        return "A version that is as good as the rule wants satisfies this gate."
+        return "Use a version that meets the thresholds."
     if gate.reproducibility:
-        return "Train again so that every point holds."
+        return "Train the model again so that every check passes."
     if gate.evidence:
-        return f"Upload a {report_name(gate.evidence)} for which the rule holds."
-    return "Only an item for which the rule holds satisfies this gate."
+        return f"Upload a {report_name(gate.evidence)} that satisfies the rule."
+    return "The item must satisfy the rule."
 
 
 def _about(applies_to: AppliesTo) -> str:
     kinds = [_KINDS.get(kind, kind) for kind in applies_to.kinds] or ["item"]
-    named = f" named {_listed(applies_to.artifacts, 'or')}" if applies_to.artifacts else ""
-    return f"every {_listed(kinds, 'and')}{named}"
+    name_filter = f" named {_listed(applies_to.artifacts, 'or')}" if applies_to.artifacts else ""
+    return f"every {_listed(kinds, 'and')}{name_filter}"
 
 
 def who_signs(rule: ApprovalRule) -> str:
-    """Return how many people of whom a rule asks for."""
-    who = []
+    """Describe how many approvers a rule requires, and from which groups."""
+    groups = []
     if rule.roles:
-        who.append(f"with the role {_listed(rule.roles, 'or')}")
+        groups.append(f"with the role {_listed(rule.roles, 'or')}")
     if rule.teams:
-        who.append(f"in the team {_listed(rule.teams, 'or')}")
+        groups.append(f"in the team {_listed(rule.teams, 'or')}")
     if rule.users:
-        who.append(f"called {_listed(rule.users, 'or')}")
-    people = "1 person" if rule.required == 1 else f"{rule.required} different people, each"
-    return f"{people} {', or '.join(who)}."
+        groups.append(f"named {_listed(rule.users, 'or')}")
+    approvers = "1 user" if rule.required == 1 else f"{rule.required} different users, each"
+    return f"{approvers} {', or '.join(groups)}."
 
 
 def _hours(number: int) -> str:
@@ -355,6 +370,6 @@ def _hours(number: int) -> str:
     return "1 hour" if number == 1 else f"{number} hours"
 
 
-def _listed(parts: Iterable[str], word: str) -> str:
+def _listed(parts: Iterable[str], conjunction: str) -> str:
     names: Sequence[str] = list(parts)
-    return f" {word} ".join([", ".join(names[:-1]), names[-1]] if len(names) > 1 else names)
+    return f" {conjunction} ".join([", ".join(names[:-1]), names[-1]] if len(names) > 1 else names)

@@ -1,4 +1,4 @@
-"""What is wrong with a policy document, and where."""
+"""Validation errors of a policy document."""
 
 from collections.abc import Collection
 from dataclasses import dataclass
@@ -7,7 +7,7 @@ from difflib import get_close_matches
 
 @dataclass(frozen=True, slots=True)
 class PolicyProblem:
-    """`path` is a JSON path like `$.gates[0].expression`; `sentence` says what is wrong there."""
+    """An error message for a JSON path such as `$.gates[0].expression`."""
 
     path: str
     sentence: str
@@ -17,6 +17,6 @@ class PolicyProblem:
 
 
 def hint(name: str, known: Collection[str]) -> str:
-    """Return what the author of an unknown `name` may have meant."""
+    """Suggest the closest match for an unknown `name`, or list the valid ones."""
     close = get_close_matches(name, known, n=1)
-    return f"did you mean {close[0]}?" if close else f"known: {', '.join(sorted(known))}."
+    return f"did you mean {close[0]}?" if close else f"valid values: {', '.join(sorted(known))}."

@@ -1,4 +1,4 @@
-"""The JSON Schema of the document, and its complaints as sentences."""
+"""Validate a policy document against its JSON Schema, with readable error messages."""
 
 import json
 from collections.abc import Callable, Iterator, Mapping
@@ -21,11 +21,13 @@ _TYPES: Final = {
 }
 _LONGEST_QUOTE: Final = 60
 _DECIMAL: Final = '"0.05"'
-_OWN_CHANGE: Final = " That nobody approves their own change always holds; it is not configurable."
+_OWN_CHANGE: Final = (
+    " The ban on approving your own change always applies and cannot be configured."
+)
 
 
 def shape_problems(document: object) -> list[PolicyProblem]:
-    """Return what the JSON Schema has against `document`, in the order of the document."""
+    """Return the schema violations of `document`, ordered by path."""
     errors = sorted(_validator().iter_errors(document), key=lambda error: error.json_path)
     return [problem for error in errors for problem in _problems(error)]
 
@@ -51,31 +53,32 @@ def _problems(error: ValidationError) -> Iterator[PolicyProblem]:
         name = error.message.split("'")[1]
         yield PolicyProblem(f"{error.json_path}.{name}", f"{name} is missing.")
     else:
-        # Every keyword that the schema uses has its sentence; a test holds that.
+        # A test ensures that every keyword used in the schema has a message.
         yield PolicyProblem(error.json_path, _SENTENCES[str(error.validator)](error))
 
 
 def _unknown_names(error: ValidationError) -> Iterator[PolicyProblem]:
     known = sorted(_schema_of(error)["properties"])
-    where = str(error.path[-1]) if error.path else ""
+    parent = str(error.path[-1]) if error.path else ""
     for name in sorted(set(_instance(error)) - set(known)):
-        more = _OWN_CHANGE if where == "separation_of_duties" else ""
-        shown = name[:_LONGEST_QUOTE]
-        sentence = f"{shown} is not known here; {hint(name, known)}{more}"
-        yield PolicyProblem(f"{error.json_path}.{shown}", sentence)
+        more = _OWN_CHANGE if parent == "separation_of_duties" else ""
+        short_name = name[:_LONGEST_QUOTE]
+        message = f"Unknown field {short_name}; {hint(name, known)}{more}"
+        yield PolicyProblem(f"{error.json_path}.{short_name}", message)
 
 
 def _which_question(error: ValidationError) -> PolicyProblem:
-    """Return what is wrong with a gate that asks nothing, or several things at once."""
+    """Return the error for a gate that has no check or more than one."""
     known = [option["required"][0] for option in _expected(error)]
-    asked = [name for name in known if name in _instance(error)]
-    if not asked:
+    present = [name for name in known if name in _instance(error)]
+    if not present:
         others = ", ".join(known[1:-1])
-        sentence = f"{known[0]} is missing; a gate may also have {others} or {known[-1]}."
-        return PolicyProblem(f"{error.json_path}.{known[0]}", sentence)
+        message = f"{known[0]} is missing. Alternatively, use {others} or {known[-1]}."
+        return PolicyProblem(f"{error.json_path}.{known[0]}", message)
     return PolicyProblem(
-        f"{error.json_path}.{asked[-1]}",
-        f"A gate asks one thing, and this one has {' and '.join(asked)}: make two gates of it.",
+        f"{error.json_path}.{present[-1]}",
+        f"A gate can have only one check, but this one has {' and '.join(present)}. Split it into "
+        "separate gates.",
     )
 
 
@@ -98,19 +101,19 @@ def _quoted(error: ValidationError) -> str:
 
 
 def _type_rule(error: ValidationError) -> str:
-    wanted = _expected(error)
-    if isinstance(wanted, list):
-        return f"{_quoted(error)} is no number; write a whole number, or text such as {_DECIMAL}."
-    return f"{_quoted(error)} must be {_TYPES[wanted]}."
+    expected_type = _expected(error)
+    if isinstance(expected_type, list):
+        return f"{_quoted(error)} is not a valid number. Use an integer, or a string such as {_DECIMAL}."
+    return f"{_quoted(error)} must be {_TYPES[expected_type]}."
 
 
 def _pattern_rule(error: ValidationError) -> str:
     if "0-9]{1,15}" in str(_expected(error)):
         below = "" if str(_expected(error)).startswith("^-") else ", not below zero"
-        return f"{_quoted(error)} is no number: write it like {_DECIMAL}{below}."
+        return f"{_quoted(error)} is not a valid number. Write it like {_DECIMAL}{below}."
     return (
-        f"{_quoted(error)} is no name: lower-case letters, digits and hyphens, beginning and"
-        " ending with a letter or a digit, at most 63."
+        f"{_quoted(error)} is not a valid name. Use up to 63 lowercase letters, digits and "
+        "hyphens, and start and end with a letter or digit."
     )
 
 
@@ -122,7 +125,7 @@ def _length(error: ValidationError) -> str:
 
 def _count(error: ValidationError) -> str:
     if error.validator == "minItems":
-        return "This list must not be empty; leave it out where it does not matter."
+        return "This list must not be empty. Omit it if you do not need it."
     return f"This list has more than {_expected(error)} entries."
 
 
@@ -130,14 +133,16 @@ _SENTENCES: Final[Mapping[str, Callable[[ValidationError], str]]] = {
     "type": _type_rule,
     "const": lambda e: f"{_quoted(e)} must be {_expected(e)}.",
     "enum": lambda e: f"{_quoted(e)} is not one of {', '.join(_expected(e))}.",
-    "minimum": lambda e: f"{_quoted(e)} is too small: at least {_expected(e)}.",
-    "maximum": lambda e: f"{_quoted(e)} is too large: at most {_expected(e)}.",
-    "oneOf": lambda e: f"{_quoted(e)} is no kind of evidence; null stands for none.",
-    "uniqueItems": lambda _: "This list names something twice.",
+    "minimum": lambda e: f"{_quoted(e)} is too small. The minimum is {_expected(e)}.",
+    "maximum": lambda e: f"{_quoted(e)} is too large. The maximum is {_expected(e)}.",
+    "oneOf": lambda e: f"{_quoted(e)} is not a valid evidence kind. Use null for none.",
+    "uniqueItems": lambda _: "This list contains duplicates.",
     "pattern": _pattern_rule,
     "minLength": _length,
     "maxLength": _length,
     "minItems": _count,
-    "minProperties": lambda _: "Name at least one condition: without any, nobody would ever sign.",
+    "minProperties": lambda _: (
+        "Specify at least one condition. Without one, no change would need approval."
+    ),
     "maxItems": _count,
 }

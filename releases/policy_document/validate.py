@@ -1,4 +1,4 @@
-"""Refuses a policy that nobody could satisfy, before anybody waits for it."""
+"""Validate a policy document, and reject one that can never be satisfied."""
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
@@ -11,7 +11,7 @@ from releases.policy_document.problems import PolicyProblem, hint
 from releases.policy_document.shape import shape_problems
 from releases.quorum import Rule, could_ever_be_met
 
-#: Texts that may have several lines.
+# Fields that may contain line breaks.
 _LONG_TEXTS: Final = frozenset({"expression", "description"})
 _FIRST_PRINTABLE: Final = " "
 
@@ -22,19 +22,21 @@ def validate(
     known_roles: Collection[str],
     known_evidence_kinds: Collection[str] | None = None,
 ) -> list[PolicyProblem]:
-    """Return everything that is wrong with `document`; an empty list means it may be published.
+    """Return all problems of `document`. An empty list means that it can be published.
 
-    `known_roles` are the names a rule may ask for; `known_evidence_kinds` the kinds that can be
-    uploaded (None: not checked).
+    `known_roles` are the roles that rules may name. `known_evidence_kinds` are the kinds that can
+    be uploaded; None skips that check.
     """
     if not isinstance(document, Mapping):
-        return [PolicyProblem("$", "A policy is a JSON object.")]
+        return [PolicyProblem("$", "A policy must be a JSON object.")]
     try:
         canonical_bytes(document)
     except NotCanonical as error:
-        how = ' or write it as text, such as "0.05".' if error.sentence.endswith("integer.") else ""
-        sentence = error.sentence.removesuffix(".") if how else error.sentence
-        return [PolicyProblem(error.path, f"The value {sentence}{how}")]
+        advice = (
+            ' or write it as text, such as "0.05".' if error.sentence.endswith("integer.") else ""
+        )
+        message = error.sentence.removesuffix(".") if advice else error.sentence
+        return [PolicyProblem(error.path, f"The value {message}{advice}")]
     problems = shape_problems(document) or list(_control_characters("$", "", document))
     if problems:
         return problems
@@ -58,22 +60,23 @@ def _control_characters(path: str, name: str, value: Any) -> Iterator[PolicyProb
             yield from _control_characters(f"{path}[{index}]", name, child)
     elif isinstance(value, str):
         allowed = "\n\t" if name in _LONG_TEXTS else ""
-        if any(one < _FIRST_PRINTABLE and one not in allowed for one in value):
-            yield PolicyProblem(path, "The text has a control character in it.")
+        if any(character < _FIRST_PRINTABLE and character not in allowed for character in value):
+            yield PolicyProblem(path, "The text contains a control character.")
 
 
-def _named_twice(what: str, names: list[str]) -> Iterator[PolicyProblem]:
-    seen: Counter[str] = Counter()
+def _named_twice(section: str, names: list[str]) -> Iterator[PolicyProblem]:
+    counts: Counter[str] = Counter()
     for index, name in enumerate(names):
-        if seen[name]:
-            yield PolicyProblem(f"$.{what}[{index}].name", f"The name {name} is used twice.")
-        seen[name] += 1
+        if counts[name]:
+            yield PolicyProblem(f"$.{section}[{index}].name", f"The name {name} is used twice.")
+        counts[name] += 1
 
 
 def _soak(policy: Policy) -> Iterator[PolicyProblem]:
     if policy.requires.soak_hours is not None and not policy.requires.verified_in:
         yield PolicyProblem(
-            "$.requires.soak_hours", "Name in verified_in where the release has to have run."
+            "$.requires.soak_hours",
+            "soak_hours requires verified_in: list the environments where the release must have run.",
         )
 
 
@@ -87,16 +90,16 @@ def _problems_by_kind(policy: Policy, known_roles: Collection[str]) -> Iterator[
 
 
 def _rule_problems(
-    where: str, rules: tuple[ApprovalRule, ...], known_roles: Collection[str]
+    base_path: str, rules: tuple[ApprovalRule, ...], known_roles: Collection[str]
 ) -> Iterator[PolicyProblem]:
     for index, rule in enumerate(rules):
-        path = f"{where}[{index}]"
+        path = f"{base_path}[{index}]"
         if not (rule.roles or rule.teams or rule.users):
             yield PolicyProblem(
-                path, f"Nobody may sign for {rule.name}: name roles, teams or users."
+                path, f"The rule {rule.name} has no approvers. Specify roles, teams or users."
             )
         yield from _unknown_roles(path, rule, known_roles)
-    yield from _too_few_people(where, rules)
+    yield from _too_few_people(base_path, rules)
 
 
 def _unknown_roles(
@@ -104,22 +107,22 @@ def _unknown_roles(
 ) -> Iterator[PolicyProblem]:
     for index, role in enumerate(rule.roles):
         if role not in known_roles:
-            sentence = f"There is no role {role}; {hint(role, known_roles)}"
-            yield PolicyProblem(f"{path}.roles[{index}]", sentence)
+            message = f"Unknown role {role}; {hint(role, known_roles)}"
+            yield PolicyProblem(f"{path}.roles[{index}]", message)
 
 
-def _too_few_people(where: str, rules: tuple[ApprovalRule, ...]) -> Iterator[PolicyProblem]:
-    """Check the rules whose people are all named; roles and teams may gain members."""
-    together: list[Rule[str]] = []
+def _too_few_people(base_path: str, rules: tuple[ApprovalRule, ...]) -> Iterator[PolicyProblem]:
+    """Check only rules that list users; roles and teams may gain members later."""
+    feasible: list[Rule[str]] = []
     for index, rule in enumerate(rules):
         if not rule.users or rule.roles or rule.teams:
             continue
-        named = Rule(rule.name, rule.required, frozenset(rule.users))
-        if alone := could_ever_be_met([named]):
-            together.append(named)
+        user_rule = Rule(rule.name, rule.required, frozenset(rule.users))
+        if alone := could_ever_be_met([user_rule]):
+            feasible.append(user_rule)
         else:
-            yield PolicyProblem(f"{where}[{index}].required", alone.sentence)
-    if len({rule.name for rule in together}) == len(together):
-        possibility = could_ever_be_met(together)
+            yield PolicyProblem(f"{base_path}[{index}].required", alone.sentence)
+    if len({rule.name for rule in feasible}) == len(feasible):
+        possibility = could_ever_be_met(feasible)
         if not possibility:
-            yield PolicyProblem(where, possibility.sentence)
+            yield PolicyProblem(base_path, possibility.sentence)

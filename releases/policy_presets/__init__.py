@@ -1,4 +1,4 @@
-"""Policies to start with: each JSON file here is one, and may be changed like any other once it is there."""
+"""Policy presets, one per JSON file. A policy created from a preset can be edited like any other."""
 
 import json
 from collections.abc import Mapping
@@ -15,21 +15,23 @@ from releases.models import PolicyVersion
 
 @cache
 def known_presets() -> Mapping[str, Mapping[str, Any]]:
-    """Return title and document of each, by name."""
+    """Return the title and document of each preset, by name."""
     files = sorted(Path(__file__).parent.glob("*.json"))
-    found = [json.loads(file.read_text(encoding="utf-8")) | {"name": file.stem} for file in files]
-    return {each["name"]: each for each in sorted(found, key=lambda each: each["position"])}
+    presets = [json.loads(file.read_text(encoding="utf-8")) | {"name": file.stem} for file in files]
+    return {
+        preset["name"]: preset for preset in sorted(presets, key=lambda preset: preset["position"])
+    }
 
 
 def policy_from(name: str, *, by: User) -> PolicyVersion:
-    """Return the published policy of that preset, made if it is not there yet.
+    """Return the preset's published policy, creating it if it does not exist.
 
     Raises:
         NotPermitted: ``by`` may not edit policies.
     """
-    offered = PolicyVersion.objects.offered().filter(policy__name=name).first()
-    if offered is not None:
-        return offered
+    existing = PolicyVersion.objects.offered().filter(policy__name=name).first()
+    if existing is not None:
+        return existing
     preset = known_presets()[name]
     policy = create_policy(name=name, title=preset["title"], by=by)
     return publish_policy(save_policy_version(policy, document=preset["document"], by=by), by=by)

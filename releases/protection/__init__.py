@@ -1,1 +1,1 @@
-"""What protected environments need to know about policies and the calendar."""
+"""Policy and calendar checks for protected environments."""

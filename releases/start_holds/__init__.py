@@ -1,9 +1,9 @@
-"""What can hold the start of an approved change request: one file a reason, listed here or by ``ask_also``.
+"""Blockers that delay the start of an approved change request; one module per source.
 
-Nearly always nothing does, so all reasons look for it in one statement, and only one that holds reads what it
-has to say. What the calendar has against a start (``calendar``) is asked apart, since one freeze may begin
-where another ends. Who ends a hold marks the requests it concerned (``releases.marking``), so that they go on
-at once.
+Usually nothing blocks, so all sources are checked in one query, and only those that match load
+details. Calendar restrictions (``calendar``) are checked separately, because one freeze may start
+when another ends. Code that ends a blocker marks the affected requests (``releases.marking``), so
+that they continue immediately.
 """
 
 from collections.abc import Iterator
@@ -34,15 +34,15 @@ REASONS: Final[tuple[Reason, ...]] = (
 _of_other_apps: Final[list[Reason]] = []
 
 
-def ask_also(reason: Reason) -> None:
-    """Let an app that this one does not know hold a start as well."""
-    _of_other_apps.append(reason)
+def ask_also(source: Reason) -> None:
+    """Register a blocker source from another app."""
+    _of_other_apps.append(source)
 
 
 def holds_of(change_request: ChangeRequest, at: datetime) -> Iterator[StartHold]:
-    """Yield what holds its start then, apart from the calendar."""
-    reasons = (*REASONS, *_of_other_apps)
-    asked = {
+    """Yield the blockers at that time, except calendar restrictions."""
+    sources = (*REASONS, *_of_other_apps)
+    params = {
         "at": at,
         "change_request": change_request.pk,
         "kind": change_request.kind,
@@ -51,16 +51,16 @@ def holds_of(change_request: ChangeRequest, at: datetime) -> Iterator[StartHold]
         "release": change_request.release_id,
         "not_before": change_request.not_before,
     }
-    asked |= {name: getattr(settings, name) for reason in reasons for name in reason.settings}
-    (row,) = rows_of(_all_in_one(reasons), asked, binary=True)
-    for reason, found in zip(reasons, row, strict=True):
-        if found:
-            yield from reason.said(found)
+    params |= {name: getattr(settings, name) for source in sources for name in source.settings}
+    (row,) = rows_of(_all_in_one(sources), params, binary=True)
+    for source, matches in zip(sources, row, strict=True):
+        if matches:
+            yield from source.said(matches)
 
 
 @cache
-def _all_in_one(reasons: tuple[Reason, ...]) -> str:
-    return f"SELECT {', '.join(f'ARRAY({reason.found})' for reason in reasons)}"
+def _all_in_one(sources: tuple[Reason, ...]) -> str:
+    return f"SELECT {', '.join(f'ARRAY({source.found})' for source in sources)}"
 
 
 __all__ = ["REASONS", "Reason", "StartHold", "ask_also", "holds_of"]

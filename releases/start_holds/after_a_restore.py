@@ -1,4 +1,4 @@
-"""A restored backup: it may know less than runs, and would put what was approved then over newer work."""
+"""Blocks deployments after a backup is restored, because old approvals could overwrite newer deployments."""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -8,7 +8,7 @@ from releases.start_holds.hold import Reason, StartHold
 
 
 def _said(sentences: Sequence[str]) -> Iterator[StartHold]:
-    """Hold everything until somebody has confirmed what runs."""
+    """Block every request until a user has confirmed the live state."""
     for sentence in sentences:
         yield StartHold(name="after_a_restore", sentence=sentence)
 

@@ -1,4 +1,4 @@
-"""Freezes, closed change windows and locks: what the calendar has against a start."""
+"""Calendar blockers: freezes, closed change windows and locks."""
 
 from collections.abc import Iterator
 from datetime import datetime
@@ -9,41 +9,42 @@ from releases.start_holds.hold import StartHold
 
 
 def of_calendar(calendar: Calendar, at: datetime) -> Iterator[StartHold]:
-    """Hold it until each has ended."""
-    for holding in calendar.holding(at):
+    """Yield a blocker for each restriction that is active at that time."""
+    for restriction in calendar.holding(at):
         yield StartHold(
-            name=_NAMES[holding.what],
-            sentence=sentence_of(holding, calendar.place) + _scope_note(holding, calendar),
-            until=holding.until,
+            name=_NAMES[restriction.what],
+            sentence=sentence_of(restriction, calendar.place) + _scope_note(restriction, calendar),
+            until=restriction.until,
         )
 
 
-def _scope_note(holding: Holding, calendar: Calendar) -> str:
+def _scope_note(restriction: Holding, calendar: Calendar) -> str:
     """Explain why a change waits although a window of another scope may be open."""
-    if holding.what != PeriodKind.WINDOW or len(calendar.window_scopes) == 1:
+    if restriction.what != PeriodKind.WINDOW or len(calendar.window_scopes) == 1:
         return ""
-    names = " or ".join(window.name for window in calendar.window_scopes[holding.pk])
+    names = " or ".join(window.name for window in calendar.window_scopes[restriction.pk])
     return f" Windows with different scopes must overlap: {names} must be open too."
 
 
-def sentence_of(holding: Holding, place: str) -> str:
-    """Return what people read who wait; a moment as in all sentences (catalog.zones.with_own_times)."""
-    until = f"{holding.until:%Y-%m-%d %H:%M} UTC" if holding.until else ""
-    entry = holding.entry
-    if holding.what == LOCK:
-        end = f" until {until}" if until else " until somebody unlocks it"
-        return f"{place} is locked{end}: {entry.reason}"
-    if holding.what == PeriodKind.WINDOW:
+def sentence_of(restriction: Holding, environment_name: str) -> str:
+    """Describe a restriction. Times use the format that catalog.zones.with_own_times localizes."""
+    until = f"{restriction.until:%Y-%m-%d %H:%M} UTC" if restriction.until else ""
+    entry = restriction.entry
+    if restriction.what == LOCK:
+        end = f" until {until}" if until else " until it is unlocked"
+        return f"{environment_name} is locked{end}: {entry.reason}"
+    if restriction.what == PeriodKind.WINDOW:
         if until:
             return (
-                f"{place} is changed in its change windows only, and the next one opens on {until}."
+                f"{environment_name} accepts changes only during a change window. The next one "
+                f"opens on {until}."
             )
         return (
-            f"{place} is changed in its change windows only, and none is to come. Set another one, or lift "
-            f"the change window {entry.name}."
+            f"{environment_name} accepts changes only during a change window, and none is "
+            f"scheduled. Add one, or remove the change window {entry.name}."
         )
-    end = f" until {until}" if until else " until it is lifted"
-    return f"The freeze {entry.name} holds {place}{end}: {entry.reason}"
+    end = f" until {until}" if until else " until it is removed"
+    return f"The freeze {entry.name} blocks {environment_name}{end}: {entry.reason}"
 
 
 _NAMES = {PeriodKind.FREEZE: "freeze", PeriodKind.WINDOW: "closed_window", LOCK: "lock"}

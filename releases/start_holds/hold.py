@@ -1,4 +1,4 @@
-"""A reason that can hold a start, and what it says when it does."""
+"""Data types for start blockers and their sources."""
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
@@ -8,12 +8,12 @@ from typing import Any
 
 @dataclass(frozen=True, kw_only=True)
 class StartHold:
-    """One thing that keeps a change request from beginning.
+    """One reason why a change request cannot start.
 
     Attributes:
-        name: the reason's file, for the log.
-        sentence: for people; names the reason, and what would end it.
-        until: when it ends by itself; None when somebody has to end it.
+        name: the blocker's identifier in the audit log.
+        sentence: a message that gives the reason and how it ends.
+        until: when it ends automatically; None if a user must end it.
     """
 
     name: str
@@ -23,13 +23,13 @@ class StartHold:
 
 @dataclass(frozen=True, kw_only=True)
 class Reason:
-    """One thing that can hold a start: how it is found, and what is said then.
+    """A source of blockers: a query, and a function that builds blockers from its rows.
 
     Attributes:
-        found: a query for what holds it, a row of one column each. It may ask about ``%(at)s`` and what
-            ``releases.start_holds.holds_of`` tells of the change request.
-        said: gets what was found, if anything was; it may read more.
-        settings: those of Django that the query asks about as well, such as ``%(MODELS_BELIEVED_SECONDS)s``.
+        found: SQL that returns one column, with a row per match. It may use ``%(at)s`` and the
+            change request parameters set by ``find_start_blockers``.
+        said: called with the matches, if there are any; it may run more queries.
+        settings: Django settings that the query uses, such as ``%(MODELS_BELIEVED_SECONDS)s``.
     """
 
     found: str

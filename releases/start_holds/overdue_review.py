@@ -1,4 +1,4 @@
-"""An emergency change that nobody looked at afterwards: the project's next normal change waits for that."""
+"""Blocks a project's promotions while the review of an emergency change is overdue."""
 
 from collections.abc import Iterator, Sequence
 from datetime import UTC
@@ -7,21 +7,22 @@ from typing import Final
 from releases.models import Review
 from releases.start_holds.hold import Reason, StartHold
 
-# What mends something goes on: rollbacks and other emergencies.
+# Rollbacks and emergency changes are not blocked.
 _FOUND: Final = """
 SELECT v.id FROM releases_review v JOIN releases_changerequest cr ON cr.number = v.change_request_id
 WHERE %(kind)s = 'promotion' AND cr.project_id = %(project)s AND v.reviewed_at IS NULL AND v.due_at <= %(at)s
 """
 
 
-def _said(owed: Sequence[int]) -> Iterator[StartHold]:
-    """Hold it until the review is done."""
-    for review in Review.objects.filter(pk__in=owed).order_by("due_at"):
+def _said(review_ids: Sequence[int]) -> Iterator[StartHold]:
+    for review in Review.objects.filter(pk__in=review_ids).order_by("due_at"):
         yield StartHold(
             name="overdue_review",
-            sentence=f"The emergency change CR-{review.change_request_id} was to be reviewed by "
-            f"{review.due_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}, and nobody has done it yet. "
-            "It goes on as soon as somebody has.",
+            sentence=(
+                f"The review of the emergency change CR-{review.change_request_id} was due by "
+                f"{review.due_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}. This request continues once "
+                "the review is completed."
+            ),
         )
 
 

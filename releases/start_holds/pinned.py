@@ -1,4 +1,4 @@
-"""An environment that was rolled back: automation must not undo it."""
+"""Blocks promotions to a pinned environment, so that automation cannot undo a rollback."""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -12,15 +12,16 @@ WHERE %(kind)s = 'promotion' AND environment_id = %(environment)s AND ended_at I
 """
 
 
-def _said(pins: Sequence[int]) -> Iterator[StartHold]:
-    """Hold every ordinary change until somebody unpins the environment."""
-    standing = Pin.objects.filter(pk__in=pins)
-    for pin in standing.select_related("environment", "change_request__release"):
+def _said(pin_ids: Sequence[int]) -> Iterator[StartHold]:
+    queryset = Pin.objects.filter(pk__in=pin_ids)
+    for pin in queryset.select_related("environment", "change_request__release"):
         rollback = pin.change_request
         yield StartHold(
             name="pinned",
-            sentence=f"{pin.environment} was rolled back to {rollback.release} by {rollback.label} and stays "
-            "so until somebody who may deploy there unpins it.",
+            sentence=(
+                f"{pin.environment} is pinned because {rollback.label} rolled it back to "
+                f"{rollback.release}. A user with deploy permission must unpin it."
+            ),
         )
 
 

@@ -1,4 +1,4 @@
-"""Its own time: whoever asked for the change named the earliest moment."""
+"""Blocks a change request until the earliest start that its requester chose."""
 
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
@@ -8,12 +8,11 @@ from releases.start_holds.hold import Reason, StartHold
 
 
 def _said(times: Sequence[datetime]) -> Iterator[StartHold]:
-    """Hold it until then."""
-    for begins in times:
+    for starts_at in times:
         yield StartHold(
             name="scheduled_time",
-            sentence=f"It may begin at {begins.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}.",
-            until=begins,
+            sentence=f"Scheduled to start at {starts_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}.",
+            until=starts_at,
         )
 
 

@@ -1,4 +1,4 @@
-"""A model registry that says nothing, so that nobody can tell whether its models are what was approved."""
+"""Blocks models whose registry is unavailable, because they cannot be checked against what was approved."""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -6,7 +6,7 @@ from typing import Final
 from models_registry.models import ModelVersion
 from releases.start_holds.hold import Reason, StartHold
 
-# One that is switched off is asked nothing.
+# Disabled registries are not checked.
 _FOUND: Final = """
 SELECT v.id FROM releases_releaseitem i
 JOIN models_registry_modelversion v ON v.artifact_version_id = i.artifact_version_id
@@ -19,14 +19,16 @@ WHERE i.release_id = %(release)s
 """
 
 
-def _said(unheard: Sequence[int]) -> Iterator[StartHold]:
-    """Hold it until the registry answers."""
-    versions = ModelVersion.objects.filter(pk__in=unheard).select_related("model__registry")
+def _said(version_ids: Sequence[int]) -> Iterator[StartHold]:
+    versions = ModelVersion.objects.filter(pk__in=version_ids).select_related("model__registry")
     for version in versions.order_by("pk"):
         yield StartHold(
             name="silent_registry",
-            sentence=f"The model registry {version.model.registry.name} does not answer, so nobody can tell "
-            f"whether {version} is still the version that was approved. It is asked again by itself.",
+            sentence=(
+                f"The model registry {version.model.registry.name} is not responding, so "
+                f"Gatehouse cannot confirm that {version} is still the approved version. The "
+                "check is retried automatically."
+            ),
         )
 
 
