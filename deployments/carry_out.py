@@ -23,7 +23,7 @@ from deployments.actions.finish import finish
 from deployments.actions.let_go import let_go
 from deployments.actions.note_no_answer import note_no_answer
 from deployments.actions.wait_for_word import wait_for_word
-from deployments.executors.port import DefiniteNo, Done, Later, NoAnswer, Waits
+from deployments.executors.port import Done, Later, PermanentError, TransientError, Waits
 from deployments.executors.registry import executor_of
 from deployments.executors.work import (
     MayNotGoOn,
@@ -85,7 +85,7 @@ def _take_turn(work: Work) -> datetime | None:
         return suspended.resume_at
     except OutcomeUnknown as unknown:
         end_as_errored(work, why=str(unknown))
-    except NoAnswer as error:
+    except TransientError as error:
         note_no_answer(work, why=error.sentence)
     return None
 
@@ -96,7 +96,7 @@ def _advance(work: Work) -> None:
         outcome = executor_of(target).advance(work)
         if isinstance(outcome, Done):
             work.confirm()
-    except (DefiniteNo, MayNotGoOn) as error:
+    except (PermanentError, MayNotGoOn) as error:
         by_freeze = isinstance(error, StoppedByFreeze)
         begin_putting_back(work, why=error.sentence, by_freeze=by_freeze)
         _put_back(work)
@@ -113,7 +113,7 @@ def _advance(work: Work) -> None:
 def _put_back(work: Work) -> None:
     try:
         rollback_errors = executor_of(work.target).put_back(work) if work.steps else []
-    except DefiniteNo as error:
+    except PermanentError as error:
         rollback_errors = [error.sentence]
     fail(work, refusals=rollback_errors)
 
@@ -122,7 +122,7 @@ def _target(work: Work) -> Target:
     try:
         return work.target
     except Target.DoesNotExist:
-        raise DefiniteNo(
+        raise PermanentError(
             f"{work.deployment.environment} has no deployment target. Configure one in the "
             "environment's settings."
         ) from None

@@ -22,7 +22,7 @@ def refuse_under_way(environments: Collection[Environment], project: Project | N
         project: also check this project's retraining requests.
 
     Raises:
-        WrongMoment: work is unfinished. The message lists it.
+        InvalidState: work is unfinished. The message lists it.
     """
     requests = ChangeRequest.objects.filter(environment__in=environments)
     # An emergency review that can no longer be done would block the project's other changes

@@ -9,7 +9,7 @@ from django.core.cache import cache
 
 from deployments.actions.note_dry_run import note_dry_run
 from deployments.actions.take_up_dry_run import take_up_dry_run
-from deployments.executors.port import DefiniteNo, NoAnswer
+from deployments.executors.port import PermanentError, TransientError
 from deployments.executors.registry import executor_of
 from deployments.models import Target
 from releases.dry_run import DryRunResult
@@ -40,9 +40,9 @@ def _ask(change_request: ChangeRequest) -> tuple[DryRunResult, str]:
             environment_id=change_request.environment_id
         )
         return DryRunResult.ACCEPTED, executor_of(target).dry_run(change_request, target)
-    except DefiniteNo as rejected:
+    except PermanentError as rejected:
         return DryRunResult.REFUSED, rejected.sentence
-    except NoAnswer as unavailable:
+    except TransientError as unavailable:
         cache.set(cache_key, unavailable.sentence, QUIET_SECONDS)
         return DryRunResult.NO_ANSWER, unavailable.sentence
     except Exception as error:

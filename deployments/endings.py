@@ -41,7 +41,7 @@ UNBOUND_SHOWN_FOR = 20
 
 
 def succeed(deployment: Deployment, *, what: str) -> None:
-    """End the deployment as succeeded. ``what`` summarizes what was verified or reported."""
+    """End the deployment as succeeded. ``summary`` describes what was verified or reported."""
     change_request, system_user = deployment.change_request, the_portal()
     if change_request.state == ChangeRequestState.DEPLOYING:
         progress.verify(change_request, by=system_user)
@@ -127,7 +127,7 @@ def fail(deployment: Deployment, *, why: str, in_their_words: str = "") -> None:
 
     Args:
         why: written to the audit log, so it must not contain personal data.
-        in_their_words: a comment from a user or executor. It is displayed but not written to the
+        comment: a comment from a user or executor. It is displayed but not written to the
             audit log.
     """
     why, system_user = plain(why), the_portal()

@@ -43,7 +43,7 @@ def take(
     Args:
         comment: free text that may contain personal data, so the audit log stores only a commitment
             to it.
-        who: the reporter's role without a name, such as "The executor".
+        reporter: the reporter's role without a name, such as "The executor".
     """
     succeeded = result == Result.SUCCEEDED
     record(

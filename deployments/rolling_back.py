@@ -26,7 +26,7 @@ def release_of_now(environment: Environment, artifacts: Collection[str]) -> Rele
     """Return a deployed release that has these artifacts' approved versions and no replaced versions.
 
     Raises:
-        WrongMoment: none of the artifacts was ever deployed, or no release matches the approved
+        InvalidState: none of the artifacts was ever deployed, or no release matches the approved
             state.
     """
     runs = runs_in(environment.pk).runs
@@ -107,7 +107,7 @@ def roll_back(
 
     Raises:
         NotPermitted: without ``submit_change``.
-        WrongMoment: the environment has no earlier verified release.
+        InvalidState: the environment has no earlier verified release.
         DomainError: ``submit`` rejects the request.
     """
     require(Permission.SUBMIT_CHANGE, by, environment)

@@ -42,7 +42,7 @@ def _release_before(failed: ChangeRequest) -> Release:
     """Return the release to roll back to.
 
     Raises:
-        WrongMoment: there is none, or it has the same content as the failed release.
+        InvalidState: there is none, or it has the same content as the failed release.
     """
     items = failed.release.items.values_list("artifact_version__artifact__name", flat=True)
     release = release_of_now(failed.environment, set(items))

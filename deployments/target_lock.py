@@ -10,7 +10,7 @@ def lock_target(environment: Environment) -> Target:
     """Lock the environment's row, as claiming a deployment does, and return its target.
 
     Raises:
-        TargetRefused: the environment has no target.
+        InvalidTarget: the environment has no target.
     """
     environment = locked(environment)
     target = Target.objects.filter(environment=environment).first()
@@ -26,7 +26,7 @@ def refuse_while_carried_out(environment: Environment) -> None:
     """Require that no deployment is in progress, because it depends on the current target.
 
     Raises:
-        BeingCarriedOut: a deployment is in progress.
+        DeploymentInProgress: a deployment is in progress.
     """
     unfinished = (
         Deployment.objects.unfinished()

@@ -14,7 +14,7 @@ from catalog import nudges
 from deployments.checks.kind import Look, Outcome, Wanted
 from deployments.checks.registry import known_checks, title_of
 from deployments.executors.kubernetes.place import CHECKS
-from deployments.executors.port import DefiniteNo, NoAnswer
+from deployments.executors.port import PermanentError, TransientError
 from deployments.executors.registry import executor_of
 from deployments.executors.work import plain
 from deployments.models import Target, TargetAnswer, TargetTest
@@ -75,9 +75,9 @@ def answer_test(target_id: int) -> None:
     fields: dict[str, Any] = {"workloads": []}
     try:
         result = executor_of(target).test(target, prepare=test.prepares)
-    except DefiniteNo as rejected:
+    except PermanentError as rejected:
         fields |= {"result": TargetAnswer.REFUSED, "sentence": rejected.sentence}
-    except NoAnswer as unavailable:
+    except TransientError as unavailable:
         fields |= {"result": TargetAnswer.NO_ANSWER, "sentence": unavailable.sentence}
     except Exception as error:
         log.exception("target_test_stumbled", target=target_id)

@@ -27,7 +27,7 @@ def accept_finding(
 
     Raises:
         NotPermitted: without ``deploy_to_environment``.
-        WrongMoment: the finding is resolved, or is a model registry finding.
+        InvalidState: the finding is resolved, or is a model registry finding.
         InvalidInput: the reason is empty, or ``until`` is in the past or too far ahead.
     """
     environment = locked(finding.environment) if finding.environment else None

@@ -47,8 +47,8 @@ def add_binding(
 
     Raises:
         NotPermitted: without ``manage_project``.
-        BeingCarriedOut: a deployment to the environment is in progress.
-        TargetRefused, InvalidInput: a field is invalid.
+        DeploymentInProgress: a deployment to the environment is in progress.
+        InvalidTarget, InvalidInput: a field is invalid.
         AlreadyExists: the container or service is already bound to an artifact.
         ApprovalRequired: the change needs a second user's approval and was saved as a proposal.
     """

@@ -21,7 +21,7 @@ def archive_project(project: Project, *, reason: str, by: User) -> Project:
     Raises:
         NotPermitted: without ``manage_project``.
         InvalidInput: the reason is empty.
-        WrongMoment: the project is already archived, or has changes in progress.
+        InvalidState: the project is already archived, or has changes in progress.
         ApprovalRequired: the change needs a second user's approval and was saved as a proposal.
     """
     project = locked(project)

@@ -22,7 +22,7 @@ def ask_target(environment: Environment, *, prepare: bool = False, by: User) -> 
 
     Raises:
         NotPermitted: without ``manage_project``.
-        TargetRefused: the environment has no target.
+        InvalidTarget: the environment has no target.
     """
     environment = locked(environment)
     require(Permission.MANAGE_PROJECT, by, environment.project)

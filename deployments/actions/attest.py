@@ -34,7 +34,7 @@ def attest(
         NotPermitted: without ``deploy_to_environment``, or the caller is any other service account.
         SelfApproval: in a protected environment, the user would pass the verification of their own
             change.
-        NotWaiting: the deployment is not waiting for a result.
+        NotAwaitingResult: the deployment is not waiting for a result.
         InvalidInput: the result or the comment is invalid.
     """
     if not Deployment.objects.filter(pk=deployment_id).exists():
@@ -65,7 +65,7 @@ def record_manual_result(deployment: Deployment, result: str, comment: str, *, b
     """End a locked manual deployment; the caller has authorized ``by``.
 
     Raises:
-        NotWaiting: the target is not manual, or the deployment has ended.
+        NotAwaitingResult: the target is not manual, or the deployment has ended.
         InvalidInput: the result or the comment is invalid.
     """
     if deployment.is_finished or not is_deployed_manually(deployment.change_request):

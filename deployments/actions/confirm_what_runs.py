@@ -37,7 +37,7 @@ def confirm_what_runs(*, by: User) -> str:
 
     Raises:
         NotPermitted: the user is not an administrator.
-        WrongMoment: no restore is awaiting confirmation.
+        InvalidState: no restore is awaiting confirmation.
     """
     alarms = Alarm.objects.select_for_update().filter(kind=AlarmKind.RESTORED, lifted_at=None)
     is_restored = bool(alarms)

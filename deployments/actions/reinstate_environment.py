@@ -17,7 +17,7 @@ def reinstate_environment(environment: Environment, *, by: User) -> Environment:
 
     Raises:
         NotPermitted: without ``manage_project``.
-        WrongMoment: the environment is not retired, or its project is archived.
+        InvalidState: the environment is not retired, or its project is archived.
     """
     project = locked(environment.project)
     environment = locked(environment)

@@ -18,7 +18,7 @@ def remove_binding(environment: Environment, binding_id: int, *, by: User) -> Ta
 
     Raises:
         NotPermitted: without ``manage_project``.
-        BeingCarriedOut: a deployment to the environment is in progress.
+        DeploymentInProgress: a deployment to the environment is in progress.
         NotFound: the environment's target has no such binding.
         ApprovalRequired: the change needs a second user's approval and was saved as a proposal.
     """

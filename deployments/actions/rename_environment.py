@@ -28,7 +28,7 @@ def rename_environment(environment: Environment, *, name: str, by: User) -> Envi
         NotPermitted: without ``manage_project``.
         InvalidInput: the name is invalid, or would change which rules apply.
         AlreadyExists: another environment of the project has or had the name.
-        WrongMoment: a change is in progress, and its approvals are for the old name.
+        InvalidState: a change is in progress, and its approvals are for the old name.
         ApprovalRequired: the change needs a second user's approval and was saved as a proposal.
     """
     project = locked(environment.project)

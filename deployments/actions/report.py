@@ -25,8 +25,8 @@ def report(deployment_id: int, token: str, *, result: str, comment: str = "") ->
     is sent, even before that request has returned.
 
     Raises:
-        CallbackRefused: the deployment does not exist, or the token does not match.
-        NotWaiting: a result was already reported, or the deployment timed out.
+        InvalidCallbackToken: the deployment does not exist, or the token does not match.
+        NotAwaitingResult: a result was already reported, or the deployment timed out.
         InvalidInput: the result or the comment is invalid.
     """
     if not Deployment.objects.filter(pk=deployment_id).exists():

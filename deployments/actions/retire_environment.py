@@ -21,7 +21,7 @@ def retire_environment(environment: Environment, *, reason: str, by: User) -> En
     Raises:
         NotPermitted: without ``manage_project``.
         InvalidInput: the reason is empty.
-        WrongMoment: the environment is already retired, or has changes in progress.
+        InvalidState: the environment is already retired, or has changes in progress.
         ApprovalRequired: the change needs a second user's approval and was saved as a proposal.
     """
     project = locked(environment.project)

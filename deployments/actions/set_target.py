@@ -49,8 +49,8 @@ def set_target(environment: Environment, spec: TargetSpec, *, by: User) -> Targe
 
     Raises:
         NotPermitted: without ``manage_project``.
-        BeingCarriedOut: a deployment to the environment is in progress.
-        TargetRefused, InvalidInput: a field is invalid, or refers to another project's resource.
+        DeploymentInProgress: a deployment to the environment is in progress.
+        InvalidTarget, InvalidInput: a field is invalid, or refers to another project's resource.
         ApprovalRequired: the change needs a second user's approval and was saved as a proposal.
     """
     environment = locked(environment)

@@ -17,7 +17,7 @@ def unarchive_project(project: Project, *, by: User) -> Project:
 
     Raises:
         NotPermitted: without ``manage_project``.
-        WrongMoment: the project is not archived.
+        InvalidState: the project is not archived.
     """
     project = locked(project)
     require(Permission.MANAGE_PROJECT, by, project)

@@ -44,9 +44,9 @@ class CheckKind(ABC):
     Attributes:
         name: the stable identifier used by targets and API clients.
         title: the display name.
-        needs: the required fields, with a description of each.
-        takes: the optional fields.
-        is_said: whether a user reports the result. ``minutes`` is then a deadline, not a duration.
+        required_fields: the required fields, with a description of each.
+        optional_fields: the optional fields.
+        is_manual: whether a user reports the result. ``minutes`` is then a deadline.
     """
 
     name: str

@@ -50,7 +50,7 @@ def not_reached(host: str, error: HTTPError) -> ClusterError:
 
 
 def refusal(host: str, status: int, body: str, resource: str) -> ClusterError:
-    """Return the error for an HTTP error status. ``about`` names the requested resource."""
+    """Return the error for an HTTP error status. ``resource`` names the requested resource."""
     payload = _read_status(body)
     message = payload.get("message") or f"status {status}"
     conflicts = _conflicts(payload)

@@ -4,7 +4,7 @@ This module is plain Python, without SDK or Django types. ``deployments.clients.
 implements :class:`Cluster`. Callers handle two errors:
 
 * :class:`ClusterUnavailable`: a transient error. A retry may succeed.
-* :class:`ClusterRefused`: a permanent error. A retry gives the same result.
+* :class:`ClusterRejected`: a permanent error. A retry gives the same result.
 """
 
 from collections.abc import Mapping
@@ -37,9 +37,9 @@ class ClusterError(Exception):
 
     code = "cluster_error"
 
-    def __init__(self, sentence: str) -> None:
-        super().__init__(sentence)
-        self.sentence = sentence
+    def __init__(self, message: str) -> None:
+        super().__init__(message)
+        self.sentence = message
 
 
 class ClusterUnavailable(ClusterError):
@@ -62,9 +62,9 @@ class ClusterRefused(ClusterError):
     code = "cluster_refused"
 
     def __init__(
-        self, sentence: str, *, status: int = 0, conflicts: tuple[FieldConflict, ...] = ()
+        self, message: str, *, status: int = 0, conflicts: tuple[FieldConflict, ...] = ()
     ) -> None:
-        super().__init__(sentence)
+        super().__init__(message)
         self.status = status
         self.conflicts = conflicts
 
@@ -280,13 +280,13 @@ class Cluster(Protocol):
         """Return the cluster's version and whether workloads can be applied in ``namespace``."""
 
     def require_namespace(self, namespace: str) -> None:
-        """Raise ClusterRefused if the namespace does not exist."""
+        """Raise ClusterRejected if the namespace does not exist."""
 
     def create_namespace(self, namespace: str) -> None:
-        """Create the namespace. Raise ClusterRefused if that is not allowed."""
+        """Create the namespace. Raise ClusterRejected if that is not allowed."""
 
     def require_sight(self, namespace: str) -> None:
-        """Raise ClusterRefused unless pods, ReplicaSets and events can be listed."""
+        """Raise ClusterRejected unless pods, ReplicaSets and events can be listed."""
 
     def current(self, workload: Workload) -> WorkloadState:
         """Read a workload. ``exists`` is false if it was not found."""
@@ -312,7 +312,7 @@ class Cluster(Protocol):
             template: a partial ``spec`` used to create a missing workload. ``{}`` creates one
                 replica.
             dry_run: validate the change without persisting it.
-            force: take fields from other managers instead of raising ``ClusterRefused`` with
+            force: take fields from other managers instead of raising ``ClusterRejected`` with
                 ``conflicts``.
             restore: restore the previous images, which may be referenced by tag.
         """

@@ -40,7 +40,7 @@ class ClusterConnection:
     def of(cls, server: str, credentials: Path | None) -> "ClusterConnection":
         """Build a connection from a mounted kubeconfig, a bearer token file, or neither.
 
-        A ``ca.crt`` next to a token file is used as the CA bundle. Raise ClusterRefused if the file
+        A ``ca.crt`` next to a token file is used as the CA bundle. Raise ClusterRejected if the file
         cannot be read.
         """
         if credentials is None:
@@ -69,7 +69,7 @@ class ClusterConnection:
 
 
 def open_client(connection: ClusterConnection) -> client.ApiClient:
-    """Create an API client. Raise ClusterRefused if the credentials are unusable."""
+    """Create an API client. Raise ClusterRejected if the credentials are unusable."""
     configuration: Any = client.Configuration()
     try:
         _load(connection, configuration)

@@ -38,7 +38,7 @@ _opening = threading.Lock()
 
 
 def connect(connection: ClusterConnection) -> ServingCluster:
-    """Return this process's client for a cluster. Raise ClusterRefused for invalid credentials."""
+    """Return this process's client for a cluster. Raise ClusterRejected for invalid credentials."""
     with _opening:
         return _connect(connection, connection.changed_at())
 

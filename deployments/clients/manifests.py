@@ -43,7 +43,7 @@ def to_apply(
 
     An apply releases every owned field that it omits, so the manifest starts from the fields
     Gatehouse already owns: the whole template if it created the workload, otherwise the images.
-    Raise WorkloadMissing, or ClusterRefused for an unknown container.
+    Raise WorkloadMissing, or ClusterRejected for an unknown container.
     """
     owned = {} if live is None else owned_part(live)
     is_ours = live is None or "selector" in (owned.get("spec") or {})
@@ -128,7 +128,7 @@ def mark(body: Object, annotations: Mapping[str, str] | None) -> None:
 
 
 def check_images(workload: Workload, images: Mapping[str, str]) -> None:
-    """Raise ClusterRefused unless every image is referenced by digest."""
+    """Raise ClusterRejected unless every image is referenced by digest."""
     if not images:
         raise ClusterRefused(f"There are no images to apply to {workload}.")
     for container, image in images.items():

@@ -121,7 +121,7 @@ class ServingCluster(Cluster, Protocol):
         """Create or update the service with server-side apply.
 
         Idempotent. Gatehouse owns only the fields it sends. Without ``force``, a field that another
-        manager owns raises ``ClusterRefused`` with ``conflicts``.
+        manager owns raises ``ClusterRejected`` with ``conflicts``.
         """
 
     def serving_rollout(

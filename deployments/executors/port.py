@@ -24,7 +24,7 @@ Document = dict[str, Any]
 """Canonical JSON: no floats, no secrets, no personal data."""
 
 
-class DefiniteNo(Exception):
+class PermanentError(Exception):
     """The target rejected the change, or verification failed. Retrying cannot help."""
 
     def __init__(self, sentence: str) -> None:
@@ -32,12 +32,17 @@ class DefiniteNo(Exception):
         self.sentence = sentence
 
 
-class NoAnswer(Exception):
+class TransientError(Exception):
     """The target did not respond, or is temporarily unavailable. Retrying may help."""
 
     def __init__(self, sentence: str) -> None:
         super().__init__(sentence)
         self.sentence = sentence
+
+
+# Aliases for executors written against version 0.2.
+DefiniteNo = PermanentError
+NoAnswer = TransientError
 
 
 @dataclass(frozen=True)
@@ -126,7 +131,7 @@ class Executor(ABC):
         """Validate the target as a whole, after its individual fields.
 
         Raises:
-            TargetRefused: a field is invalid.
+            InvalidTarget: a field is invalid.
         """
 
     @abstractmethod
@@ -166,8 +171,8 @@ class Executor(ABC):
             prepare: create missing resources, such as the namespace.
 
         Raises:
-            DefiniteNo: a resource or permission is missing.
-            NoAnswer: the target did not respond.
+            PermanentError: a resource or permission is missing.
+            TransientError: the target did not respond.
         """
         raise NotImplementedError
 
@@ -177,8 +182,8 @@ class Executor(ABC):
         Runs in a worker before approvals are requested.
 
         Raises:
-            DefiniteNo: the target would reject the change.
-            NoAnswer: the target did not respond.
+            PermanentError: the target would reject the change.
+            TransientError: the target did not respond.
         """
         raise NotImplementedError
 
@@ -193,8 +198,8 @@ class Executor(ABC):
         """Run the remaining steps.
 
         Raises:
-            DefiniteNo: the deployment failed and must be rolled back.
-            NoAnswer: the target did not respond. The call is retried.
+            PermanentError: the deployment failed and must be rolled back.
+            TransientError: the target did not respond. The call is retried.
             Suspended: a step has to wait.
             LeaseLost: another worker holds the lease.
         """
@@ -203,7 +208,7 @@ class Executor(ABC):
         """Roll back as much as possible, and return an error message for each part that failed.
 
         Raises:
-            NoAnswer: the target did not respond. The call is retried.
+            TransientError: the target did not respond. The call is retried.
             Suspended: a step has to wait.
             LeaseLost: another worker holds the lease.
         """

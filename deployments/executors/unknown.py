@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from catalog.models import ArtifactVersion
-from deployments.executors.port import DefiniteNo, Done, Executor, PlannedStep, Waits
+from deployments.executors.port import Done, Executor, PermanentError, PlannedStep, Waits
 from deployments.executors.work import Work
 from deployments.models import Target
 from releases.models import ChangeRequest
@@ -40,4 +40,4 @@ class UnknownExecutor(Executor):
         return []
 
     def advance(self, work: Work) -> Done | Waits:
-        raise DefiniteNo(self._sentence)
+        raise PermanentError(self._sentence)

@@ -178,7 +178,7 @@ class Work:
         """Check the lease, quarantines and freezes immediately before an external change.
 
         Raises:
-            MayNotGoOn: the deployment must stop.
+            DeploymentBlocked: the deployment must stop.
         """
         with self.leased():
             self._refuse_to_go_on()
@@ -187,7 +187,7 @@ class Work:
         """Call before the first change to the target. The clearance of an earlier turn is no longer valid.
 
         Raises:
-            MayNotGoOn: the request may not be deployed now.
+            DeploymentBlocked: the request may not be deployed now.
         """
         if not self.is_resumed:
             return
@@ -202,7 +202,7 @@ class Work:
         """Stop the deployment if its content was quarantined, or a freeze with rollback has started.
 
         Args:
-            within: reuse a result that is at most this many seconds old.
+            max_age: reuse a result that is at most this many seconds old.
         """
         if self.deployment.reason or time.monotonic() - self._seen_free < within:
             return  # already rolling back, or checked recently

@@ -14,8 +14,8 @@ class Found:
     """A detected problem.
 
     Attributes:
-        place: the location as display text. A location has at most one finding of each kind.
-        sentence: the actual state, the expected state and, if known, who changed it.
+        location: the location as display text. A location has at most one finding of each kind.
+        message: the actual state, the expected state and, if known, who changed it.
         facts: canonical JSON that identifies the problem. Different facts mean a new finding.
         artifact: the name of the affected bound artifact, if any.
     """
@@ -32,10 +32,10 @@ class FindingKind:
     Attributes:
         name: the stable identifier used in the database and the API.
         title: the display name.
-        closes: a sentence that explains when the finding is resolved.
+        resolution: a sentence that explains when the finding is resolved.
         position: the priority. More specific kinds come first.
-        yields: whether to skip locations for which an earlier kind has reported a problem.
-        patience: how long the problem must persist, so that rollouts do not open findings.
+        skips_reported_locations: whether to skip locations that an earlier kind has reported.
+        grace_period: how long the problem must persist, so that rollouts do not open findings.
         is_watched: whether the watcher opens and resolves it.
         can_restore: whether redeploying the approved version would resolve it.
         can_adopt: whether the live state can be submitted for approval.

@@ -48,7 +48,7 @@ class Situation:
 
     Attributes:
         approved: the last deployed versions, by artifact name.
-        elsewhere: the containers that other targets bind in the same namespace.
+        bound_by_other_targets: the containers that other targets bind in the same namespace.
         sidecars: image repositories that may run in any pod.
     """
 

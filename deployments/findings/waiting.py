@@ -16,7 +16,7 @@ class Waiting:
     """Held in the watcher's memory for each target, so a new watcher restarts the grace periods.
 
     Attributes:
-        look_again_at: when the next grace period ends.
+        next_check_at: when the next grace period ends.
     """
 
     since: dict[tuple[str, str, bytes], datetime] = field(default_factory=dict)

@@ -22,7 +22,7 @@ def restore(finding: Finding, *, reason: str, by: User) -> ChangeRequest:
 
     Raises:
         NotPermitted: without ``submit_change``.
-        WrongMoment: the finding is resolved or cannot be reverted, or no release matches the
+        InvalidState: the finding is resolved or cannot be reverted, or no release matches the
             approved state.
         AlreadyExists: the same request is already open.
         DomainError: ``submit`` rejects the request.
@@ -40,7 +40,7 @@ def adopt(finding: Finding, *, reason: str, by: User) -> ChangeRequest:
 
     Raises:
         NotPermitted: without ``submit_change``.
-        WrongMoment: the finding is resolved or cannot be adopted, or the running image is unknown.
+        InvalidState: the finding is resolved or cannot be adopted, or the running image is unknown.
         DomainError: registering the version, creating the release or submitting the request fails.
     """
     environment = _standing(finding, can="can_adopt", verb="adopted", by=by)

@@ -141,7 +141,7 @@ def uses_of(digest: str, *, reader: User, most: int) -> Uses:
     """Return the usage of the dataset version with this digest, in the projects the reader can view.
 
     Args:
-        most: the maximum number of versions listed besides deployed and pending ones.
+        limit: the maximum number of versions listed besides deployed and pending ones.
     """
     remarks: list[str] = []
     states = states_of(digest, reader=reader, remarks=remarks)

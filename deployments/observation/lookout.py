@@ -43,7 +43,7 @@ class Lookout:
         connect: returns the cluster client. Called again after every failure, to refresh
             credentials.
         kinds: the workload kinds that the target binds.
-        woken: called when the cache changes.
+        on_change: called when the cache changes.
     """
 
     connect: Callable[[], WatchedCluster]

@@ -12,7 +12,7 @@ from deployments.clients.cluster import (
 from deployments.clients.serving import ServingCluster
 from deployments.executors.kubernetes.pace import may_pass
 from deployments.executors.kubernetes.placement import Marks, Placement
-from deployments.executors.port import DefiniteNo
+from deployments.executors.port import PermanentError
 from deployments.executors.work import Work
 from deployments.models import StepVerb
 from releases.models import ChangeRequest
@@ -22,7 +22,7 @@ def apply(work: Work, cluster: ServingCluster, placements: Sequence[Placement]) 
     """Apply the change to every workload. Idempotent, so another worker can repeat it.
 
     Raises:
-        DefiniteNo: the deployment timed out before every workload was updated.
+        PermanentError: the deployment timed out before every workload was updated.
     """
     by_name = {placement.name: placement for placement in placements}
     before = work.step(StepVerb.PLAN).record["before"]
@@ -54,7 +54,7 @@ def apply(work: Work, cluster: ServingCluster, placements: Sequence[Placement]) 
 
 def _refuse_late(work: Work, placement: Placement) -> None:
     if work.out_of_time:
-        raise DefiniteNo(
+        raise PermanentError(
             f"{placement.workload} could not be updated within the target's timeout of "
             f"{work.target.timeout_seconds} seconds."
         )

@@ -12,7 +12,7 @@ from django.utils import timezone
 from deployments.audit_events import DeploymentEvent
 from deployments.checks.kind import CHECK, WORD, Outcome, Wanted
 from deployments.checks.registry import known_checks, title_of
-from deployments.executors.port import DefiniteNo
+from deployments.executors.port import PermanentError
 from deployments.executors.work import MIN_POLL_INTERVAL, Work
 from deployments.models import DeploymentStep, StepState, StepVerb
 from deployments.results import Result
@@ -32,7 +32,7 @@ def check(work: Work) -> None:
     """Probe each check once, and suspend the deployment until it has passed for long enough.
 
     Raises:
-        DefiniteNo: a check failed or stayed inconclusive. The deployment is then rolled back.
+        PermanentError: a check failed or stayed inconclusive. The deployment is then rolled back.
     """
     for step in work.open(StepVerb.VERIFY):
         if CHECK in step.record:
@@ -60,9 +60,9 @@ def _hold(work: Work, step: DeploymentStep, config: Wanted) -> None:
             return
         is_inconclusive = result.outcome == Outcome.INCONCLUSIVE
         detail = "The check was inconclusive" if is_inconclusive else "The check failed"
-        raise DefiniteNo(f"{name}: {detail}. {result.sentence}")
+        raise PermanentError(f"{name}: {detail}. {result.sentence}")
     if work.out_of_time:
-        raise DefiniteNo(
+        raise PermanentError(
             f"The deployment timed out before {name} had passed for {config.get('minutes', 0)} minutes."
         )
     interval = _EVERY if is_passing and remaining > _LONG else min(PAUSE, grace_period / 4)
@@ -93,10 +93,10 @@ def _ask(work: Work, step: DeploymentStep, config: Wanted) -> None:
         _done(work, step, name, "A user reported success.")
         return
     if result == Result.FAILED:
-        raise DefiniteNo(f"{name}: A user reported a failure.")
+        raise PermanentError(f"{name}: A user reported a failure.")
     until = (step.started_at or now) + timedelta(minutes=config["minutes"])
     if now >= until:
-        raise DefiniteNo(f"{name}: No result was reported before the deadline.")
+        raise PermanentError(f"{name}: No result was reported before the deadline.")
     deadline = f"{until:%Y-%m-%d %H:%M} UTC"
     work.ask(step, DeploymentEvent.WORD_ASKED, check=name, until=deadline)
     message = f"Waiting for manual verification until {deadline}."

@@ -13,7 +13,7 @@ from catalog.secrets.store import authorize_secret
 from deployments.clients.connection import ClusterConnection
 from deployments.clients.serving import ServingCluster
 from deployments.clients.watching import WatchedCluster
-from deployments.executors.port import DefiniteNo
+from deployments.executors.port import PermanentError
 from deployments.models import Target
 from deployments.secrets import credentials_ref
 
@@ -26,14 +26,14 @@ def cluster_of(target: Target) -> WholeCluster:
     """Return the client for the target's cluster, after checking that the project may use its credentials.
 
     Raises:
-        DefiniteNo: the project may not use them, or the target has no cluster.
-        ClusterRefused: the credentials are invalid.
+        PermanentError: the project may not use them, or the target has no cluster.
+        ClusterRejected: the credentials are invalid.
     """
     if target.cluster is not None and target.cluster.credentials:
         try:
             authorize_secret(credentials_ref(target.cluster, target.environment.project_id))
         except SecretUnreadable as error:
-            raise DefiniteNo(str(error)) from error
+            raise PermanentError(str(error)) from error
     return connect_cluster(target)
 
 
@@ -41,11 +41,13 @@ def connect_cluster(target: Target) -> WholeCluster:
     """Return the client without a database query. The caller has checked the secret's binding.
 
     Raises:
-        DefiniteNo: the target has no cluster.
-        ClusterRefused: the credentials are invalid.
+        PermanentError: the target has no cluster.
+        ClusterRejected: the credentials are invalid.
     """
     if target.cluster is None:
-        raise DefiniteNo("The deployment target has no cluster. Edit the target and select one.")
+        raise PermanentError(
+            "The deployment target has no cluster. Edit the target and select one."
+        )
     connect: Callable[[ClusterConnection], WholeCluster] = import_string(settings.CLUSTER_CLIENT)
     name = target.cluster.credentials
     credentials = Path(settings.KUBERNETES_CREDENTIALS_DIR) / name if name else None

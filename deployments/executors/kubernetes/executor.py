@@ -33,13 +33,13 @@ from deployments.executors.kubernetes.place import (
 from deployments.executors.kubernetes.placement import Placement
 from deployments.executors.kubernetes.placements import placements_of, why_not
 from deployments.executors.port import (
-    DefiniteNo,
     Document,
     Done,
     Executor,
-    NoAnswer,
+    PermanentError,
     PlannedStep,
     Tested,
+    TransientError,
 )
 from deployments.executors.work import Work
 from deployments.models import StepVerb, Target
@@ -111,7 +111,7 @@ class KubernetesExecutor(Executor):
         plan = PlannedStep(StepVerb.PLAN, "Read the live state and dry-run the change")
         try:
             placements = _placements(change_request, target)
-        except DefiniteNo:
+        except PermanentError:
             return [plan]  # the plan step reports the error
         is_gradual = change_request.kind != ChangeKind.ROLLBACK
         checks = [
@@ -194,11 +194,11 @@ def _in_words_of_the_port(work: Work | None = None) -> Iterator[None]:
     try:
         yield
     except ClusterUnavailable as error:
-        raise NoAnswer(error.sentence) from error
+        raise TransientError(error.sentence) from error
     except ClusterRefused as rejected:
         if work is not None and may_pass(work, rejected):
-            raise NoAnswer(rejected.sentence) from rejected
-        raise DefiniteNo(rejected.sentence) from rejected
+            raise TransientError(rejected.sentence) from rejected
+        raise PermanentError(rejected.sentence) from rejected
 
 
 EXECUTOR: Final = KubernetesExecutor()

@@ -24,7 +24,7 @@ from deployments.clients.serving import ServingCluster
 from deployments.executors.kubernetes.pace import PATIENCE_VERIFY, patience, steady
 from deployments.executors.kubernetes.placement import Before, Marks
 from deployments.executors.kubernetes.rolling_out import delete_stuck_pods, require_restored
-from deployments.executors.port import DefiniteNo, NoAnswer
+from deployments.executors.port import PermanentError, TransientError
 from deployments.executors.work import Work
 from deployments.models import DeploymentStep
 
@@ -78,7 +78,7 @@ class ImagePlacement:
     def _refuse_unknown_containers(self, state: WorkloadState) -> None:
         unknown = sorted(set(self.images) - set(state.images)) if state.exists else []
         if unknown:
-            raise DefiniteNo(
+            raise PermanentError(
                 f"{self.workload} has no container {', '.join(unknown)}. Bind the artifact to one "
                 f"of its containers: {', '.join(sorted(state.images))}."
             )
@@ -108,7 +108,7 @@ class ImagePlacement:
         for warning in warnings:
             match = _INSECURE.match(warning)
             if match and match[1] == cluster.pod_security(self.workload.namespace):
-                raise DefiniteNo(
+                raise PermanentError(
                     f"The pods of {self.workload} violate Pod Security standard {match[1]} of "
                     f"namespace {self.workload.namespace}: {match[2]}. Set a security context on "
                     "the binding or on the workload."
@@ -133,7 +133,7 @@ class ImagePlacement:
             return self._compare_what_it_was_told(cluster)
         containers = self._bound(cluster)
         if not containers:
-            raise DefiniteNo(
+            raise PermanentError(
                 f"Cannot verify {self.workload} because it has no running pods. Scale it to at "
                 "least one replica."
             )
@@ -148,7 +148,7 @@ class ImagePlacement:
             if work.time_since(step, "waiting_since").total_seconds() <= PATIENCE_VERIFY:
                 work.suspend(step, f"Waiting for {_pods(outdated or unreported)}.")
             self._refuse_others(outdated)
-            raise NoAnswer(
+            raise TransientError(
                 f"The cluster has not reported the image digest of {_pods(unreported or outdated)}."
             )
         return len({container.pod for container in containers})
@@ -158,7 +158,7 @@ class ImagePlacement:
         specified = cluster.current(self.workload).images
         for container, image in self.images.items():
             if specified.get(container) != image:
-                raise DefiniteNo(
+                raise PermanentError(
                     f"Container {container} of {self.workload} is set to "
                     f"{specified.get(container)}, but {image} was approved."
                 )
@@ -178,7 +178,7 @@ class ImagePlacement:
     def _refuse_others(self, containers: list[RunningContainer]) -> None:
         for container in containers:
             if self._is_approved(container) is False:
-                raise DefiniteNo(
+                raise PermanentError(
                     f"Container {container.container} of pod {container.pod} runs "
                     f"{container.digest}, but {self.digests[container.container]} was approved."
                 )
@@ -191,7 +191,7 @@ class ImagePlacement:
         """Apply the previous images, or scale to zero if the workload did not exist before.
 
         Raises:
-            ClusterRefused: the cluster rejects the images, or the pods do not start.
+            ClusterRejected: the cluster rejects the images, or the pods do not start.
         """
         if not before["exists"] and not cluster.current(self.workload).exists:
             return "zero replicas", "The workload was never created."

@@ -18,7 +18,7 @@ from deployments.clients.serving import (
 from deployments.executors.kubernetes.pace import PATIENCE_VERIFY, patience
 from deployments.executors.kubernetes.placement import Before, Marks
 from deployments.executors.kubernetes.rolling_out import require_restored
-from deployments.executors.port import DefiniteNo
+from deployments.executors.port import PermanentError
 from deployments.executors.work import Work
 from deployments.models import DeploymentStep
 
@@ -76,7 +76,7 @@ class ModelPlacement:
         self._refuse_strange_canaries(state)
         use_canary = bool(self.percents) and self._can_take_over_from(state.predictor)
         if use_canary and not cluster.splits_traffic(self.workload):
-            raise DefiniteNo(
+            raise PermanentError(
                 f"The binding of {self.workload} requires a canary with up to "
                 f"{self.percents[-1]}% of the traffic, but KServe cannot split traffic because "
                 f"the service has no HTTPRoute. {WAYS}"
@@ -93,7 +93,7 @@ class ModelPlacement:
 
     def _refuse_strange_canaries(self, state: ServingState) -> None:
         if state.canaries:
-            raise DefiniteNo(
+            raise PermanentError(
                 f"{self.workload} already has a canary that is not part of this change. Promote "
                 "or remove it, then submit the change again."
             )
@@ -198,16 +198,18 @@ class ModelPlacement:
     def _is_approved(self, pod: ServingPod) -> bool:
         return (pod.storage_uri, pod.digest) == (self.storage_uri, self.digest)
 
-    def _no(self, mismatched: list[ServingPod], other_traffic: tuple[str, ...]) -> DefiniteNo:
+    def _no(self, mismatched: list[ServingPod], other_traffic: tuple[str, ...]) -> PermanentError:
         if mismatched:
             pod = mismatched[0]
-            return DefiniteNo(
+            return PermanentError(
                 f"Pod {pod.pod} serves {pod.storage_uri or 'an unknown model'} "
                 f"({pod.digest or 'no digest annotation'}), but {self.words} was approved."
             )
         if other_traffic:
-            return DefiniteNo(f"Not all traffic goes to the approved model: {other_traffic[0]}.")
-        return DefiniteNo(
+            return PermanentError(
+                f"Not all traffic goes to the approved model: {other_traffic[0]}."
+            )
+        return PermanentError(
             f"Cannot verify {self.workload} because it has no running pods. Scale it to at least one replica."
         )
 
@@ -247,7 +249,7 @@ class ModelPlacement:
         """Apply the spec once, and suspend the deployment until its model is loaded.
 
         Raises:
-            ClusterRefused: the model fails to load or times out.
+            ClusterRejected: the model fails to load or times out.
         """
         predictor, beside = serving.challenger or serving.predictor, serving.challenger is not None
         waited = work.change_once(

@@ -140,7 +140,7 @@ def refuse_strange_namespace(target: Target) -> None:
     """Restrict a namespace to one project, so that projects cannot deploy over each other.
 
     Raises:
-        TargetRefused: the namespace is reserved, or another project uses it.
+        InvalidTarget: the namespace is reserved, or another project uses it.
     """
     if target.namespace.startswith("kube-"):
         raise TargetRefused.of(

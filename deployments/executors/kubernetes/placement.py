@@ -19,7 +19,7 @@ Marks = dict[str, str]
 
 
 class Placement(Protocol):
-    """One workload in a deployment. Methods raise ``ClusterError``, ``DefiniteNo`` or ``Suspended``."""
+    """One workload in a deployment. Methods raise ``ClusterError``, ``PermanentError`` or ``Suspended``."""
 
     @property
     def workload(self) -> Workload:
@@ -41,7 +41,7 @@ class Placement(Protocol):
         """Return a copy that overrides other field managers."""
 
     def look(self, cluster: ServingCluster) -> Before:
-        """Read the current state. Raise DefiniteNo if the approved version cannot be applied to it."""
+        """Read the current state. Raise PermanentError if the approved version cannot be applied to it."""
 
     def make(
         self, cluster: ServingCluster, before: Before, annotations: Marks, *, dry_run: bool = False
@@ -49,7 +49,7 @@ class Placement(Protocol):
         """Apply or dry-run the approved version, and return the cluster's warnings.
 
         Raises:
-            DefiniteNo: the cluster accepts the workload but would reject its pods.
+            PermanentError: the cluster accepts the workload but would reject its pods.
         """
 
     def status(self, cluster: ServingCluster, before: Before, annotations: Marks) -> RolloutStatus:
@@ -59,8 +59,8 @@ class Placement(Protocol):
         """Compare the live state with the approved version, and return the number of matching pods.
 
         Raises:
-            DefiniteNo: a different version is running, or nothing is.
-            NoAnswer: the cluster does not report what is running.
+            PermanentError: a different version is running, or nothing is.
+            TransientError: the cluster does not report what is running.
         """
 
     def restore(

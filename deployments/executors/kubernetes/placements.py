@@ -7,7 +7,7 @@ from functools import partial
 from catalog.models import ArtifactKind, ArtifactVersion
 from deployments.executors.kubernetes.placement import Placement
 from deployments.executors.kubernetes.workloads import WORKLOADS
-from deployments.executors.port import DefiniteNo
+from deployments.executors.port import PermanentError
 from deployments.models import Target, WorkloadBinding
 from models_registry.models import ModelVersion
 from releases.models import Release
@@ -19,7 +19,7 @@ def placements_of(release: Release, target: Target) -> list[Placement]:
     Workloads bound to artifacts that are not in the release are left unchanged.
 
     Raises:
-        DefiniteNo: an image has no binding or URI, a model has an unsupported URI or no format, or
+        PermanentError: an image has no binding or URI, a model has an unsupported URI or no format, or
             nothing is bound.
     """
     items = release.items.select_related("artifact_version__artifact")
@@ -30,21 +30,21 @@ def why_not(versions: Sequence[ArtifactVersion], target: Target) -> Iterator[str
     """Yield an error for each workload that cannot run its version. Two queries and no external calls."""
     try:
         factories = _places(versions, target)
-    except DefiniteNo as error:
+    except PermanentError as error:
         yield error.sentence
         return
     for factory in factories:
         try:
             factory()
-        except DefiniteNo as error:
+        except PermanentError as error:
             yield error.sentence
 
 
 def _places(versions: Sequence[ArtifactVersion], target: Target) -> list[Callable[[], Placement]]:
-    """Return a placement factory for each bound workload. Calling a factory may raise DefiniteNo.
+    """Return a placement factory for each bound workload. Calling a factory may raise PermanentError.
 
     Raises:
-        DefiniteNo: an image has no binding, or nothing is bound.
+        PermanentError: an image has no binding, or nothing is bound.
     """
     by_artifact = {version.artifact_id: version for version in versions}
     bindings = list(target.bindings.filter(artifact_id__in=by_artifact).select_related("artifact"))
@@ -71,12 +71,12 @@ def _refuse_unbound(versions: Iterable[ArtifactVersion], bindings: list[Workload
         if version.artifact.kind == ArtifactKind.IMAGE and version.artifact_id not in bound
     )
     if unbound:
-        raise DefiniteNo(
+        raise PermanentError(
             f"The deployment target has no binding for {', '.join(unbound)}. Add a binding for "
             "every image in the release."
         )
     if not bindings:
-        raise DefiniteNo(
+        raise PermanentError(
             "No artifact in this release is bound to a workload, so there is nothing to deploy "
             "or verify. Add a binding to the deployment target."
         )

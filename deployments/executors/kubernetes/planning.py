@@ -39,10 +39,10 @@ def try_out(
     """Read the live state and dry-run every workload. Return the state and a summary.
 
     Args:
-        keep: called between requests to renew the caller's lease.
+        heartbeat: called between requests to renew the caller's lease.
 
     Raises:
-        DefiniteNo, ClusterRefused: the change would be rejected.
+        PermanentError, ClusterRejected: the change would be rejected.
         ClusterUnavailable: the cluster did not respond.
     """
     for namespace in {placement.workload.namespace for placement in placements}:

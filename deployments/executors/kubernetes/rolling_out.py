@@ -13,7 +13,7 @@ from deployments.executors.kubernetes import pace
 from deployments.executors.kubernetes.applying import marks_of
 from deployments.executors.kubernetes.placement import Placement
 from deployments.executors.kubernetes.planning import before_of
-from deployments.executors.port import DefiniteNo
+from deployments.executors.port import PermanentError
 from deployments.executors.work import Work, poll_interval
 from deployments.models import DeploymentStep, StepVerb
 from releases.models import ChangeKind
@@ -23,7 +23,7 @@ def roll_out(work: Work, cluster: ServingCluster, placements: Sequence[Placement
     """Complete the step of each workload whose new pods are ready, and suspend at the first other one.
 
     Raises:
-        DefiniteNo: the rollout failed or timed out.
+        PermanentError: the rollout failed or timed out.
     """
     by_name = {placement.name: placement for placement in placements}
     before = before_of(work)
@@ -58,7 +58,7 @@ def require_restored(
     """Return the cluster's message if a restored workload is completely rolled out; otherwise suspend.
 
     Raises:
-        ClusterRefused: the previous version does not start, or not in time.
+        ClusterRejected: the previous version does not start, or not in time.
     """
     if status.done:
         return status.reason
@@ -85,7 +85,7 @@ def delete_stuck_pods(
     Each pod name is deleted at most once per step.
 
     Raises:
-        ClusterRefused: the cluster denies it. The message has the command for an operator.
+        ClusterRejected: the cluster denies it. The message has the command for an operator.
     """
     for pod in status.stuck_pods:
         deleted = step.record.get("deleted_pods", [])
@@ -109,11 +109,11 @@ def delete_stuck_pods(
 
 
 def refuse_failed(work: Work, placement: Placement, status: RolloutStatus) -> None:
-    """Raise DefiniteNo if the rollout has failed or the deployment has timed out."""
+    """Raise PermanentError if the rollout has failed or the deployment has timed out."""
     if status.failed:
-        raise DefiniteNo(status.reason)
+        raise PermanentError(status.reason)
     if work.out_of_time:
-        raise DefiniteNo(
+        raise PermanentError(
             f"The rollout of {placement.workload} did not complete within the target's timeout of "
             f"{work.target.timeout_seconds} seconds. Last status: {status.reason}"
         )

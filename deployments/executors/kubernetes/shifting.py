@@ -14,7 +14,7 @@ from deployments.executors.kubernetes.pace import patience
 from deployments.executors.kubernetes.placement import Before, Placement
 from deployments.executors.kubernetes.planning import before_of
 from deployments.executors.kubernetes.rolling_out import refuse_failed, require_rolled_out
-from deployments.executors.port import DefiniteNo
+from deployments.executors.port import PermanentError
 from deployments.executors.work import Work
 from deployments.models import DeploymentStep, StepVerb
 
@@ -31,7 +31,7 @@ def shift(work: Work, cluster: ServingCluster, placements: Sequence[Placement]) 
     """Run each model's canary steps, and promote the model only after all of them succeed.
 
     Raises:
-        DefiniteNo: the model failed, or the deployment timed out.
+        PermanentError: the model failed, or the deployment timed out.
     """
     models = {
         placement.name: placement
@@ -80,10 +80,10 @@ def _refuse_unsplit(work: Work, step: DeploymentStep, *, gets: int | None, perce
     """Fail if the model is ready but does not receive its traffic share.
 
     Args:
-        gets: the model's actual percentage, or None while it is not ready.
+        actual_percent: the model's actual percentage, or None while it is not ready.
 
     Raises:
-        DefiniteNo: the mismatch has lasted longer than the grace period.
+        PermanentError: the mismatch has lasted longer than the grace period.
     """
     if gets is None or gets == percent:
         if step.record.get(_WITHOUT):
@@ -94,7 +94,7 @@ def _refuse_unsplit(work: Work, step: DeploymentStep, *, gets: int | None, perce
     if since is None:
         work.remember(step, **{_WITHOUT: now.isoformat()})
     elif now > datetime.fromisoformat(since) + patience():
-        raise DefiniteNo(
+        raise PermanentError(
             f"The new model is ready but receives {gets}% of the traffic instead of {percent}%, "
             f"because KServe is not splitting it. {WAYS}"
         )

@@ -4,14 +4,14 @@ from http import HTTPStatus
 
 from deployments.clients.cluster import ClusterRefused
 from deployments.clients.serving import ServingCluster
-from deployments.executors.port import DefiniteNo, FoundWorkload, Tested
+from deployments.executors.port import FoundWorkload, PermanentError, Tested
 
 
 def look_around(cluster: ServingCluster, namespace: str, *, prepare: bool) -> Tested:
     """Run the connection test. Its only side effect is creating a missing namespace if ``prepare`` is set.
 
     Raises:
-        DefiniteNo, ClusterRefused: the namespace or a permission is missing.
+        PermanentError, ClusterRejected: the namespace or a permission is missing.
         ClusterUnavailable: the cluster did not respond.
     """
     check = cluster.check(namespace)
@@ -23,7 +23,7 @@ def look_around(cluster: ServingCluster, namespace: str, *, prepare: bool) -> Te
             raise
         is_new = _make(cluster, namespace)
     if check.may_apply is False:
-        raise DefiniteNo(
+        raise PermanentError(
             f"Gatehouse is not allowed to update Deployments in {namespace}. Grant its Kubernetes "
             "service account the permissions listed in the documentation."
         )

@@ -14,8 +14,8 @@ def verify(work: Work, cluster: ServingCluster, placements: Sequence[Placement])
     """Compare every running pod of every workload with the approved version.
 
     Raises:
-        DefiniteNo: a pod runs a different version, or no pod is running.
-        NoAnswer: the nodes do not report their images.
+        PermanentError: a pod runs a different version, or no pod is running.
+        TransientError: the nodes do not report their images.
     """
     by_name = {placement.name: placement for placement in placements}
     for step in work.open(StepVerb.VERIFY):

@@ -16,7 +16,7 @@ from audit.outgoing import Answer, OutgoingRefused, OutgoingUnavailable, post
 from audit.webhooks import SecretUnreadable, signature, signing_key
 from catalog.secrets.store import read_secret
 from deployments.executors.callback import callback_token, digest_of_token
-from deployments.executors.port import DefiniteNo, NoAnswer
+from deployments.executors.port import PermanentError, TransientError
 from deployments.executors.work import Work
 from deployments.models import Target
 from deployments.secrets import signing_ref
@@ -33,8 +33,8 @@ def call(work: Work) -> None:
     """Send the webhook.
 
     Raises:
-        DefiniteNo: the receiver rejects it, or it cannot be signed.
-        NoAnswer: the receiver is temporarily unavailable.
+        PermanentError: the receiver rejects it, or it cannot be signed.
+        TransientError: the receiver is temporarily unavailable.
     """
     deployment, target = work.deployment, work.target
     token = callback_token(deployment)
@@ -56,9 +56,9 @@ def call(work: Work) -> None:
     try:
         response = post(target.webhook_url, body, headers)
     except OutgoingUnavailable as unavailable:
-        raise NoAnswer(unavailable.sentence) from unavailable
+        raise TransientError(unavailable.sentence) from unavailable
     except OutgoingRefused as rejected:
-        raise DefiniteNo(rejected.sentence) from rejected
+        raise PermanentError(rejected.sentence) from rejected
     _judge(response)
 
 
@@ -70,8 +70,8 @@ def _judge(response: Answer) -> None:
         f": {excerpt}" if excerpt else "."
     )
     if response.status >= HTTPStatus.INTERNAL_SERVER_ERROR or response.status in _AGAIN:
-        raise NoAnswer(message)
-    raise DefiniteNo(message)
+        raise TransientError(message)
+    raise PermanentError(message)
 
 
 def _message(work: Work, token: str) -> dict[str, Any]:
@@ -107,9 +107,9 @@ def secret_of(target: Target) -> bytes:
     """Return the target's signing key.
 
     Raises:
-        DefiniteNo: the secret is missing, or not bound to the project.
+        PermanentError: the secret is missing, or not bound to the project.
     """
     try:
         return signing_key(read_secret(signing_ref(target)), target.webhook_secret)
     except SecretUnreadable as error:
-        raise DefiniteNo(f"The webhook cannot be signed: {error}") from error
+        raise PermanentError(f"The webhook cannot be signed: {error}") from error

@@ -15,11 +15,11 @@ from deployments.audit_events import DeploymentEvent
 from deployments.errors import TargetRefused
 from deployments.executors.fields import AddressField, TargetField
 from deployments.executors.port import (
-    DefiniteNo,
     Document,
     Executor,
-    NoAnswer,
+    PermanentError,
     PlannedStep,
+    TransientError,
     Waits,
 )
 from deployments.executors.webhook.calling import call, secret_of
@@ -94,9 +94,9 @@ class WebhookExecutor(Executor):
         try:
             resolve(host, urlsplit(target.webhook_url).port or HTTPS)
         except OutgoingUnavailable as unavailable:
-            raise NoAnswer(unavailable.sentence) from unavailable
+            raise TransientError(unavailable.sentence) from unavailable
         except OutgoingRefused as rejected:
-            raise DefiniteNo(rejected.sentence) from rejected
+            raise PermanentError(rejected.sentence) from rejected
         return f"{host} resolves and the signing secret is readable. No webhook was sent."
 
     def steps(self, change_request: ChangeRequest, target: Target) -> list[PlannedStep]:
@@ -132,7 +132,7 @@ def _call_if_cleared(work: Work, step: DeploymentStep) -> None:
     work.remember(step, may_have_arrived=True)
     try:
         call(work)
-    except NoAnswer as error:
+    except TransientError as error:
         if isinstance(error.__cause__, OutgoingUnreached):
             work.remember(step, may_have_arrived=may_have_arrived)
         raise

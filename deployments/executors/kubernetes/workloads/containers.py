@@ -10,7 +10,7 @@ from deployments.clients.cluster import Workload
 from deployments.errors import TargetRefused
 from deployments.executors.kubernetes.images import ImagePlacement
 from deployments.executors.kubernetes.workloads.port import BoundWorkload, KnownModels, Versions
-from deployments.executors.port import DefiniteNo, Document
+from deployments.executors.port import Document, PermanentError
 from deployments.models import Target, WorkloadBinding
 
 SECURITY_CONTEXT: Final = frozenset(
@@ -91,18 +91,18 @@ def image_reference(version: ArtifactVersion) -> str:
     """Return the version's image reference as ``repository@sha256:…``.
 
     Raises:
-        DefiniteNo: the version has no URI, or its URI has a different digest.
+        PermanentError: the version has no URI, or its URI has a different digest.
     """
     reference, _, digest = version.uri.rpartition("://")[2].partition("@")
     path, slash, last = reference.rpartition("/")
     repository = f"{path}{slash}{last.partition(':')[0]}"  # drop the tag, which is mutable
     if not repository:
-        raise DefiniteNo(
+        raise PermanentError(
             f"{version} was registered without an image URI, so the cluster cannot pull it. "
             "Register a version with a URI."
         )
     if digest and digest != version.digest:
-        raise DefiniteNo(
+        raise PermanentError(
             f"{version} has digest {version.digest}, but its URI has {digest}. Register a new "
             "version in which they match."
         )

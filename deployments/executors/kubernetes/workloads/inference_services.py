@@ -13,7 +13,7 @@ from deployments.errors import TargetRefused
 from deployments.executors.kubernetes.addresses import why_not_loadable
 from deployments.executors.kubernetes.models import ModelPlacement
 from deployments.executors.kubernetes.workloads.port import BoundWorkload, KnownModels, Versions
-from deployments.executors.port import DefiniteNo, Document
+from deployments.executors.port import Document, PermanentError
 from deployments.models import Target, WorkloadBinding
 from models_registry.models import ModelVersion
 
@@ -116,13 +116,13 @@ def model_address(version: ArtifactVersion, model_version: ModelVersion | None) 
     """Return the URI that KServe loads the model from, preferring the one that MLflow resolved.
 
     Raises:
-        DefiniteNo: KServe cannot load a model from the URI.
+        PermanentError: KServe cannot load a model from the URI.
     """
     uri = model_version.download_uri if model_version is not None else version.uri
     error = why_not_loadable(uri)
     if error:
         detail = f" from {uri}" if uri else ""
-        raise DefiniteNo(f"KServe cannot load {version}{detail}: {error}.")
+        raise PermanentError(f"KServe cannot load {version}{detail}: {error}.")
     return uri
 
 
@@ -132,7 +132,7 @@ def _format_of(version: ArtifactVersion, model_version: ModelVersion | None) -> 
         if flavor in flavors:
             return model_format
     detail = f"its flavors are {', '.join(sorted(flavors))}" if flavors else "it has no flavors"
-    raise DefiniteNo(
+    raise PermanentError(
         f"Cannot determine the model format of {version}: {detail}. Set the model format in the "
         f"binding of {version.artifact.name}, such as sklearn, xgboost or mlflow."
     )

@@ -36,7 +36,7 @@ class BoundWorkload(ABC):
         """Validate a binding.
 
         Raises:
-            TargetRefused, InvalidInput: a field is invalid.
+            InvalidTarget, InvalidInput: a field is invalid.
         """
 
     @abstractmethod
@@ -57,5 +57,5 @@ class BoundWorkload(ABC):
         """Return the desired state of one workload from its bindings.
 
         Raises:
-            DefiniteNo: a version cannot run in the workload.
+            PermanentError: a version cannot run in the workload.
         """
