@@ -136,7 +136,8 @@ def _barred(detail: Story) -> NextStep | None:
         url_args = [detail.change_request.project.slug, environment.name]
         return NextStep(
             tone="bad", title=f"Quarantined content is deployed in {environment.name}", sentences=reasons,
-            action_url=reverse("deployments:environment", args=url_args), action_label="View rollback options",
+            action_url=reverse("deployments:environment", args=url_args),
+            action_label="View rollback options",
         )  # fmt: skip
     if detail.deployment is None or detail.deployment.state != DeploymentState.WAITING:
         return None  # A worker rolls back automatically.
