@@ -1,4 +1,4 @@
-"""What happened: events and, later, the tree, checkpoints and exports."""
+"""The audit app: events, the Merkle tree, checkpoints and streaming."""
 
 from django.apps import AppConfig
 

@@ -1,4 +1,4 @@
-"""What somebody asked the log for, as an event about it says it: nothing that they typed of their own."""
+"""Summarize an audit log query for recording, without any free text that the user entered."""
 
 import re
 from collections.abc import Mapping
@@ -12,24 +12,24 @@ _TOKEN: Final = re.compile(r"[A-Za-z0-9._:/-]{1,200}")
 
 
 def asked_of(wanted: Mapping[str, Any]) -> dict[str, str]:
-    """Return the filters that were used, by name; a value that is no plain token is left out.
+    """Return the filters in use by name, replacing values that are not plain identifiers.
 
     Args:
-        wanted: as ``EventFilter`` cleans it, or a part of it; searched words are no part of the result.
+        wanted: Cleaned filter values. Search terms are ignored.
     """
-    asked = {name: _plain(str(wanted[name])) for name in _PLAIN if wanted.get(name)}
-    return asked | {
+    summary = {name: _plain(str(wanted[name])) for name in _PLAIN if wanted.get(name)}
+    return summary | {
         name: f"{wanted[name]:%Y-%m-%dT%H:%M:%SZ}" for name in _TIMES if wanted.get(name)
     }
 
 
-def in_words(asked: Mapping[str, str], *, has_words: bool) -> str:
-    """Return the same as a part of a sentence."""
-    said = [f"{name} {value}" for name, value in asked.items()]
+def in_words(summary: Mapping[str, str], *, has_words: bool) -> str:
+    """Format the filters as a phrase for an event description."""
+    parts = [f"{name} {value}" for name, value in summary.items()]
     if has_words:
-        said.append("with certain words")
-    return ", ".join(said) or "everything that the account may read"
+        parts.append("with search terms")
+    return ", ".join(parts) or "all events visible to the account"
 
 
 def _plain(value: str) -> str:
-    return value if _TOKEN.fullmatch(value) else "(not a name of ours)"
+    return value if _TOKEN.fullmatch(value) else "(invalid value)"

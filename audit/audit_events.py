@@ -1,53 +1,53 @@
-"""What can happen to the log, to personal data in it, and to its destinations; each with its sentence."""
+"""Event types for the audit log itself, privacy operations and streaming destinations."""
 
 from audit.names import EventName
 
 
 class AuditEvent(EventName):
-    """Events of the audit log: signs of life, verifications, alarms."""
+    """Events about the audit log, such as heartbeats, verifications and alerts."""
 
-    HEARTBEAT = "audit.heartbeat", "Gatehouse is alive; its {object} holds {events} events."
+    HEARTBEAT = "audit.heartbeat", "Heartbeat: the {object} contains {events} events."
     VERIFICATION_REQUESTED = (
         "audit.verification_requested",
-        "{actor} asked for a verification of the whole {object}.",
+        "{actor} requested a full verification of the {object}.",
     )
     VERIFIED = (
         "audit.verified",
-        "The whole {object} was verified: {entries} entries, {checkpoints} checkpoints.",
+        "The {object} passed full verification: {entries} entries, {checkpoints} checkpoints.",
     )
     VERIFICATION_FAILED = (
         "audit.verification_failed",
-        "The verification of the {object} failed: {why}",
+        "Verification of the {object} failed: {why}",
     )
-    ALARM_RAISED = "audit.alarm_raised", "An alarm about the {object} was raised: {why}"
-    ALARM_LIFTED = "audit.alarm_lifted", "An alarm about the {object} was lifted: {why}"
+    ALARM_RAISED = "audit.alarm_raised", "An alert was raised for the {object}: {why}"
+    ALARM_LIFTED = "audit.alarm_lifted", "An alert for the {object} was resolved: {why}"
     REFUSALS_SETTLED = (
         "audit.refusals_settled",
-        "{actor} looked into {entries} entries that were kept out of the {object}: {reason}",
+        "{actor} reviewed {entries} entries that the {object} rejected: {reason}",
     )
-    ANCHORED = "audit.anchored", "{authority} stamped the {object} of {size} entries at {time}."
-    READ = "audit.log_read", "{actor} read the {object} through its {way}: {scope}."
-    EXPORTED = "audit.exported", "{actor} exported the {object} of {size} entries as {format}."
+    ANCHORED = "audit.anchored", "{authority} timestamped the {object} ({size} entries) at {time}."
+    READ = "audit.log_read", "{actor} read the {object} ({way}): {scope}."
+    EXPORTED = "audit.exported", "{actor} exported the {object} ({size} entries) as {format}."
     KEY_ROTATED = (
         "audit.key_rotated",
-        "{actor} announced a further key that signs the {object}: {vkey}",
+        "{actor} announced a new signing key for the {object}: {vkey}",
     )
     LOG_RECOVERED = (
         "audit.log_recovered",
-        "After a restore {actor} brought {imported} entries of the {object} back from its published files.",
+        "{actor} recovered {imported} entries of the {object} from its published files after a restore.",
     )
     LOG_REOPENED = (
         "audit.log_reopened",
-        "After a restore {actor} opened the log {origin}; {before} had ended with {size} entries.",
+        "{actor} opened the new log {origin} after a restore; {before} ended at {size} entries.",
     )
 
 
 class PrivacyEvent(EventName):
-    """Erasures, legal holds, and how long data is kept."""
+    """Events about erasure, legal holds and retention."""
 
     ERASURE_REQUESTED = (
         "audit.erasure_requested",
-        "{actor} asked to erase the personal data of {person} ({subject_id}): {why}.",
+        "{actor} requested erasure of the personal data of {person} ({subject_id}): {why}.",
     )
     ERASURE_CONFIRMED = (
         "audit.erasure_confirmed",
@@ -59,48 +59,51 @@ class PrivacyEvent(EventName):
     )
     ERASURE_RENEWED = (
         "audit.erasure_renewed",
-        "A restore brought back personal data of {subject_id}, which was erased before; it is erased again.",
+        "A restore brought back erased personal data of {subject_id}, so the data was erased again.",
     )
     ERASED = (
         "audit.erased",
-        "The personal data of {subject_id} was erased: {commitments} names and texts are past reading.",
+        "The personal data of {subject_id} was erased: {commitments} names and texts are no longer readable.",
     )
-    ERASURE_PROVEN = "audit.erasure_proven", "The receipt of the {object} was issued."
+    ERASURE_PROVEN = "audit.erasure_proven", "The receipt for the {object} was issued."
     RECEIPT_DOWNLOADED = (
         "audit.erasure_receipt_downloaded",
-        "{actor} downloaded the receipt of the {object}.",
+        "{actor} downloaded the receipt for the {object}.",
     )
     HOLD_PLACED = "audit.hold_placed", "{actor} placed a legal hold on {what}: {reason}"
-    HOLD_LIFTED = "audit.hold_lifted", "{actor} lifted the legal hold on {what}."
+    HOLD_LIFTED = "audit.hold_lifted", "{actor} removed the legal hold on {what}."
     RETENTION_CHANGED = (
         "audit.retention_changed",
-        "{actor} set how long {title} are kept: {after} instead of {before}.",
+        "{actor} changed the retention period for {title} from {before} to {after}.",
     )
-    PRUNED = "audit.pruned", "{title} from before {until} were removed: {number}."
+    PRUNED = "audit.pruned", "{title} older than {until} were deleted: {number}."
 
 
 class StreamEvent(EventName):
-    """Who sends the log where, and what a destination refused."""
+    """Events about streaming destinations and undelivered events."""
 
-    CREATED = "audit.stream_created", "{actor} lets the log be sent to the {object}, at {place}."
+    CREATED = "audit.stream_created", "{actor} added the {object} at {place}."
     CHANGED = "audit.stream_changed", "{actor} changed {changed} of the {object}."
     PAUSED = "audit.stream_paused", "{actor} paused the {object}: {why}"
     RESUMED = "audit.stream_resumed", "{actor} resumed the {object} at entry {from_index}."
     REMOVED = "audit.stream_removed", "{actor} removed the {object}; {sent} entries had been sent."
-    TESTED = "audit.stream_tested", "{actor} had a test record sent to the {object}."
+    TESTED = "audit.stream_tested", "{actor} sent a test record to the {object}."
     RECORD_REFUSED = (
         "audit.stream_record_refused",
-        "The {object} refused entry {index} for good: {why}",
+        "The {object} permanently rejected entry {index}: {why}",
     )
     REPLAYED = (
         "audit.stream_replayed",
-        "{actor} had the log sent to the {object} again from entry {from_index}; it had come to {reached}.",
+        (
+            "{actor} replayed the log to the {object} from entry {from_index}; its previous "
+            "position was {reached}."
+        ),
     )
     SENT_AGAIN = (
         "audit.stream_sent_again",
-        "{actor} had {count} refused entries sent again to the {object}.",
+        "{actor} resent {count} undelivered events to the {object}.",
     )
     DISMISSED = (
         "audit.stream_dismissed",
-        "{actor} decided that the {object} shall do without {what}, which it refused: {why}",
+        "{actor} dismissed {what}, which the {object} had rejected: {why}",
     )

@@ -1,27 +1,27 @@
-"""How deep an entry may be nested: readers of JSON give up at some depth, each at its own."""
+"""The nesting limit for entries. JSON parsers fail at different depths."""
 
 from collections.abc import Iterable
 from typing import Any, Final
 
 DEEPEST: Final = 64
-"""Levels of lists and objects."""
+"""Levels of nested lists and objects."""
 
 
-def is_too_deep(said: Any) -> bool:
-    """Whether there are lists or objects below the deepest level."""
-    level = [said]
+def is_too_deep(value: Any) -> bool:
+    """Return whether the value exceeds the nesting limit."""
+    level = [value]
     for _ in range(DEEPEST):
-        level = [inner for each in level for inner in _inside(each)]
+        level = [inner for item in level for inner in _inside(item)]
         if not level:
             return False
-    return any(isinstance(each, dict | list) for each in level)
+    return any(isinstance(item, dict | list) for item in level)
 
 
-def _inside(said: Any) -> Iterable[Any]:
-    match said:
+def _inside(value: Any) -> Iterable[Any]:
+    match value:
         case dict():
-            return said.values()
+            return value.values()
         case list():
-            return said
+            return value
         case _:
             return ()

@@ -1,4 +1,4 @@
-"""Variables of the log's own processes, which run without Django so that little can go wrong in them."""
+"""Environment variables for the sequencer and signer, which run without Django to stay minimal."""
 
 import os
 from pathlib import Path
@@ -6,20 +6,22 @@ from urllib.parse import urlsplit
 
 
 class NotSet(Exception):
-    """A variable that a process needs is missing; the message is a sentence."""
+    """A required environment variable is missing."""
 
 
 def variable(name: str, default: str | None = None) -> str:
-    """Return a variable, or the content of the file that ``<name>_FILE`` names (secrets).
+    """Return an environment variable, or the contents of the file named by ``<name>_FILE``.
 
     Raises:
-        NotSet: neither is set and there is no default.
+        MissingVariable: Neither is set and there is no default.
     """
     if path := os.environ.get(f"{name}_FILE"):
         return Path(path).read_text(encoding="utf-8").strip()
     value = os.environ.get(name, default)
     if value is None:
-        raise NotSet(f"Set {name} (or {name}_FILE, the path of a file that holds it).")
+        raise NotSet(
+            f"Set {name}, or set {name}_FILE to the path of a file that contains the value."
+        )
     return value
 
 

@@ -1,4 +1,4 @@
-"""What an erasure means for destinations: the words with which somebody paused one."""
+"""Erase the reasons that a user gave for pausing streaming destinations."""
 
 from typing import Any
 
@@ -9,12 +9,18 @@ from audit.sentences import ERASED
 from audit.streaming.models import Destination
 
 
-def erase(person: Any) -> Erased:
-    """A destination that the person paused stays paused, without the words."""
+def erase(user: Any) -> Erased:
+    """Erase the user's pause reasons. The destinations stay paused."""
     paused = Destination.objects.filter(is_paused=True).exclude(paused_because=ERASED)
-    mine = [each.pk for each in paused if _who_paused(each) == person.pseudonym]
+    destination_ids = [
+        destination.pk for destination in paused if _who_paused(destination) == user.pseudonym
+    ]
     return Erased(
-        {"reasons": Destination.objects.filter(pk__in=mine).update(paused_because=ERASED)}
+        {
+            "reasons": Destination.objects.filter(pk__in=destination_ids).update(
+                paused_because=ERASED
+            )
+        }
     )
 
 

@@ -1,14 +1,14 @@
-"""Why something could not be recorded."""
+"""Errors raised when recording audit events."""
 
 
 class NotRecordable(ValueError):
-    """The facts of an event have no canonical form, or too much of it.
+    """An event's data is too large or has no canonical form.
 
-    Shaped like the domain's errors, which live above this app.
+    Has the same attributes as the domain errors, which this app cannot import.
 
     Attributes:
-        code: stable word for machines.
-        sentence: for people.
+        code: A stable, machine-readable error code.
+        sentence: The human-readable message.
     """
 
     code = "not_recordable"

@@ -1,9 +1,9 @@
-"""The events and what stands beside them.
+"""Models for audit events, the Merkle tree and checkpoints.
 
-An event's truth is ``entry``: the bytes that were hashed. Everything else in its row is a projection
-for reading. Personal data never enters an entry: it holds pseudonyms and salted commitments, and the
-names and free text behind them are in ``Disclosure``, each under the key of the person whom it concerns;
-they can be erased without breaking a proof.
+An event's ``entry``, the hashed bytes, is the source of truth. The other columns are derived from
+it for querying. Entries contain pseudonyms and salted commitments instead of personal data. The
+names and free text are stored in ``Disclosure``, encrypted with each data subject's key, so they
+can be erased without invalidating a proof.
 """
 
 from typing import Any, NoReturn
@@ -20,24 +20,21 @@ class TransactionIdField(models.BigIntegerField):  # type: ignore[type-arg]  # n
     """PostgreSQL's 64-bit transaction id (``xid8``), which never wraps."""
 
     def db_type(self, connection: Any) -> str:
-        """Return the column's type."""
         return "xid8"
 
 
 class EventQuerySet(models.QuerySet["Event"]):
-    """Reads of the log."""
-
     def in_log_order(self) -> "EventQuerySet":
-        """Oldest first: by leaf index, and after those what has none yet, by identity id."""
+        """Order by leaf index, oldest first, followed by unsealed events in ID order."""
         return self.order_by(models.F("leaf__idx").asc(nulls_last=True), "pk")
 
     def of_stream(self, stream: str) -> "EventQuerySet":
-        """The events of one aggregate in their dense order."""
+        """Return the events of one stream in sequence order."""
         return self.filter(stream=stream).order_by("stream_seq")
 
 
 class Event(models.Model):
-    """One thing that happened. Written by ``audit.record.record`` and by nothing else."""
+    """An audit event. Only ``audit.record.record`` creates events."""
 
     id = models.BigAutoField(primary_key=True)
     uid = models.UUIDField(unique=True, editable=False)
@@ -66,20 +63,20 @@ class Event(models.Model):
             models.Index(fields=["project", "id"], name="audit_by_project"),
             models.Index(fields=["type", "id"], name="audit_by_type"),
             models.Index(fields=["actor", "id"], name="audit_by_actor"),
-            # What came by one API token; of events of pages and workers there is no row in it.
+            # For filtering by API token. Events from the web UI and workers are not indexed.
             models.Index(
                 models.F("facts__source__token"),
                 models.F("id"),
                 condition=models.Q(facts__source__token__isnull=False),
                 name="audit_by_token",
             ),
-            # The few that went wrong, among the many that did not.
+            # A partial index, because failures are rare.
             models.Index(
                 fields=["id"],
                 condition=models.Q(facts__outcome__in=["failure", "denied", "error"]),
                 name="audit_by_bad_outcome",
             ),
-            # Rows lie in the order of their times, so that a few bytes per range are enough.
+            # Rows are stored in time order, so a small BRIN index is enough.
             BrinIndex(
                 fields=["recorded_at"], name="audit_by_time", autosummarize=True, pages_per_range=32
             ),
@@ -89,16 +86,14 @@ class Event(models.Model):
         return f"{self.stream}#{self.stream_seq} {self.type}"
 
     def save(self, *args: Any, **kwargs: Any) -> NoReturn:
-        """Refuse: an event is written by ``record()``."""
         raise TypeError("Audit events are written by audit.record.record().")
 
     def delete(self, *args: Any, **kwargs: Any) -> NoReturn:
-        """Refuse: an event stays."""
         raise TypeError("Audit events cannot be deleted.")
 
 
 class Stream(models.Model):
-    """The counter behind the dense numbers of one aggregate's events."""
+    """The sequence counter for one aggregate's events."""
 
     stream = models.TextField(primary_key=True)
     last_seq = models.BigIntegerField()
@@ -117,7 +112,7 @@ class Pending(models.Model):
 
 
 class Disclosure(models.Model):
-    """The values behind an event's commitments, under their subjects' keys (``audit.privacy.sealing``)."""
+    """The values behind an event's commitments, encrypted with their subjects' keys."""
 
     event_id = models.BigIntegerField(primary_key=True)
     sealed = models.JSONField()
@@ -127,10 +122,11 @@ class Disclosure(models.Model):
 
 
 class Leaf(models.Model):
-    """An event's place in the tree. Written by the sequencer, dense from 0, never changed."""
+    """An event's position in the tree. Written by the sequencer, contiguous from 0 and immutable."""
 
     idx = models.BigIntegerField(primary_key=True)
-    # Inserted from a join with the events, which cannot be deleted: a constraint would only cost time.
+    # Leaves are inserted from a join with events, which cannot be deleted, so a constraint would
+    # only add cost.
     event = models.OneToOneField(Event, models.DO_NOTHING, db_constraint=False, related_name="leaf")
     leaf_hash = models.BinaryField()
 
@@ -139,13 +135,13 @@ class Leaf(models.Model):
 
 
 class Tree(models.Model):
-    """The one row of the tree's state; its lock makes a sequencer the leader.
+    """The tree's state, in a single row. The sequencer that locks the row is the leader.
 
     Attributes:
-        origin: the log's name, empty until the first sequencer says it.
-        incarnation: 1, and one more for each time a new log had to be opened after a restore.
-        frontier: the roots of the maximal perfect subtrees, left to right.
-        sequenced_at: when leaves were last added.
+        origin: The log's name. Empty until the first sequencer sets it.
+        incarnation: Starts at 1 and increases each time a new log is opened after a restore.
+        frontier: The roots of the maximal perfect subtrees, left to right.
+        sequenced_at: When leaves were last added.
     """
 
     id = models.SmallIntegerField(primary_key=True, default=1)
@@ -166,7 +162,7 @@ class Tree(models.Model):
 
 
 class Checkpoint(models.Model):
-    """A tree head that the signer signed and published. ``note`` is the signed text as published then."""
+    """A signed and published tree head. ``note`` is the signed text as first published."""
 
     id = models.BigAutoField(primary_key=True)
     origin = models.TextField()
@@ -187,7 +183,7 @@ class Checkpoint(models.Model):
 
 
 class Cosignature(models.Model):
-    """A witness's signature on a checkpoint: ``line`` is its signature line, verified before it is kept."""
+    """A witness's signature on a checkpoint. ``line`` is verified before it is stored."""
 
     id = models.BigAutoField(primary_key=True)
     checkpoint = models.ForeignKey(Checkpoint, models.PROTECT, related_name="cosignatures")
@@ -209,7 +205,7 @@ class Cosignature(models.Model):
 
 
 class Quorum(models.Model):
-    """Since when a checkpoint is witnessed: the cosignatures that the policy asks for are there."""
+    """Records when a checkpoint's cosignatures first satisfied the witness policy."""
 
     checkpoint = models.OneToOneField(Checkpoint, models.PROTECT, primary_key=True)
     met_at = models.DateTimeField(db_default=Now())
@@ -219,7 +215,7 @@ class Quorum(models.Model):
 
 
 class Anchor(models.Model):
-    """A proof of time from elsewhere, such as an RFC 3161 token over a checkpoint's note."""
+    """An external proof of time, such as an RFC 3161 token for a checkpoint."""
 
     id = models.BigAutoField(primary_key=True)
     checkpoint = models.ForeignKey(Checkpoint, models.PROTECT, related_name="anchors")
@@ -233,10 +229,10 @@ class Anchor(models.Model):
 
 
 class RefusedEntry(models.Model):
-    """An event that the sequencer kept out of the tree, because its entry can be read in more than one way.
+    """An event that the sequencer rejected because its entry is malformed or ambiguous.
 
-    Whoever recorded it went past ``audit.record``. It stays where it is, and its number in its stream is a
-    gap in the log.
+    Such an event was written without ``audit.record``. It stays in the table, and its sequence
+    number is a gap in the log.
     """
 
     event = models.OneToOneField(
@@ -246,11 +242,11 @@ class RefusedEntry(models.Model):
     refused_at = models.DateTimeField(db_default=Now())
 
     def __str__(self) -> str:
-        return f"refused entry of event {self.event_id}"
+        return f"rejected entry for event {self.event_id}"
 
 
 class Halt(models.Model):
-    """Why nothing is put into the tree any more. Recovery removes it."""
+    """The reason why sequencing is halted. Recovery deletes the row."""
 
     id = models.BigAutoField(primary_key=True)
     said_by = models.TextField()
@@ -261,14 +257,14 @@ class Halt(models.Model):
         return self.reason
 
 
-# Django looks for models here.
-from audit.completeness.models import Alarm, VerificationRun, WitnessStanding  # noqa: E402, F401 -- Django finds an app's models here, and these import from above
-from audit.privacy.models import (  # noqa: E402, F401 -- Django finds an app's models here, and these import from above
+# Import the subpackages' models so that Django discovers them.
+from audit.completeness.models import Alarm, VerificationRun, WitnessStanding  # noqa: E402, F401 -- model discovery; imported last to avoid a cycle
+from audit.privacy.models import (  # noqa: E402, F401 -- model discovery; imported last to avoid a cycle
     Erasure,
     LegalHold,
     Pruning,
     RetentionPeriod,
     SubjectKey,
 )
-from audit.search.models import Words, WordsCursor  # noqa: E402, F401 -- Django finds an app's models here, and these import from above
-from audit.streaming.models import DeadLetter, Destination  # noqa: E402, F401 -- Django finds an app's models here, and these import from above
+from audit.search.models import Words, WordsCursor  # noqa: E402, F401 -- model discovery; imported last to avoid a cycle
+from audit.streaming.models import DeadLetter, Destination  # noqa: E402, F401 -- model discovery; imported last to avoid a cycle

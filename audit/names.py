@@ -1,22 +1,21 @@
-"""Names of events: ``<app>.<past tense>`` with the sentence that people read, and its look on a timeline."""
+"""The base class for audit event types."""
 
 from enum import StrEnum
 from string import Formatter
 from typing import Self
 
 ALWAYS_SUPPLIED = frozenset({"actor", "object", "project"})
-"""Words of a sentence that every event has."""
+"""Placeholders that are available in every event description."""
 
 
 class EventName(StrEnum):
-    """Base of every app's list of events; each member is ``NAME = "<app>.<what_happened>", "<sentence>"``.
+    """Base class for an app's event types: ``NAME = "<app>.<past_tense>", "<description>"``.
 
-    A third word says which state it looks like on a timeline, of those in ``catalog.templatetags.looks``: its
-    icon and its tone.
+    An optional third value names the status style (icon and color) used on timelines.
 
-    The sentence is a format string over the event's facts: ``{actor}``, ``{object}``, ``{project}`` and any
-    key of ``data`` or ``private``; ``words`` are those that it uses. A key that is missing (an erased
-    name) reads as "(erased)".
+    The description is a format string that can use ``{actor}``, ``{object}``, ``{project}`` and any
+    key of ``data`` or ``private``. A missing key, such as an erased name, is rendered as
+    "(erased)".
     """
 
     sentence: str
@@ -24,7 +23,7 @@ class EventName(StrEnum):
     words: frozenset[str]
 
     def __new__(cls, value: str, sentence: str, look: str = "recorded") -> Self:
-        """Make the member a string that carries its sentence and its look."""
+        """Create a string member with a description template and a timeline style."""
         member = str.__new__(cls, value)
         member._value_ = value
         member.sentence = sentence

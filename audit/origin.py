@@ -1,7 +1,7 @@
-"""Where a call came from: set at the door (middleware, task, command), read when an event is recorded.
+"""The origin of the current request, set by middleware, tasks and commands and recorded with events.
 
-Who acts is always an argument. Where the call came from is not part of any rule, only of the record, so
-it may travel beside the call.
+The actor is always passed explicitly. The origin affects no business rule, so a context variable
+carries it.
 """
 
 from collections.abc import Iterator
@@ -12,15 +12,15 @@ from dataclasses import dataclass, replace
 
 @dataclass(frozen=True)
 class Origin:
-    """How a call reached the portal."""
+    """How a request reached Gatehouse."""
 
     channel: str = "system"
     """One of ``page``, ``api``, ``worker``, ``command``, ``system``."""
     request_id: str = ""
     address: str = ""
-    """The caller's network address: personal data, so it is recorded as a commitment."""
+    """The client's IP address. Recorded as a commitment because it is personal data."""
     token: int | None = None
-    """The number of the API token by which the call came; nothing of the token itself."""
+    """The ID of the API token used, never its secret."""
 
 
 _SYSTEM = Origin()
@@ -28,18 +28,18 @@ _current: ContextVar[Origin] = ContextVar("audit_origin", default=_SYSTEM)
 
 
 def current_origin() -> Origin:
-    """Return where the present call came from."""
+    """Return the origin of the current request."""
     return _current.get()
 
 
-def note_token(number: int) -> None:
-    """Let what is recorded during the rest of the present call say by which token it came."""
-    _current.set(replace(_current.get(), token=number))
+def note_token(token_id: int) -> None:
+    """Attach an API token ID to all events recorded for the rest of this request."""
+    _current.set(replace(_current.get(), token=token_id))
 
 
 @contextmanager
 def coming_from(origin: Origin) -> Iterator[None]:
-    """Let everything recorded inside carry this origin."""
+    """Record all events inside the block with this origin."""
     token = _current.set(origin)
     try:
         yield

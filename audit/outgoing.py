@@ -1,8 +1,8 @@
-"""Call an address that a person typed in, without being sent where nobody outside may reach.
+"""HTTP client for user-supplied URLs, with protection against server-side request forgery (SSRF).
 
-The name is resolved once, every address it has is checked, and the connection is made to the checked
-address; a second look-up by the HTTP client could answer something else. Redirects are not followed,
-proxies from the environment are not used, time and size are bounded.
+The host is resolved once, all its addresses are validated, and the client connects to a validated
+address, which prevents DNS rebinding. Redirects and environment proxies are ignored. Time and
+response size are limited.
 """
 
 import functools
@@ -26,16 +26,16 @@ CONNECT_SECONDS = 5.0
 READ_SECONDS = 10.0
 WHOLE_SECONDS = 20.0
 LARGEST_ANSWER = 64 * 1024
-"""Bytes of an answer that are read; only its beginning is ever shown."""
+"""Only the start of a response is ever displayed."""
 
 _PLAIN: Final = {"Accept-Encoding": "identity"}
-"""What is packed may be a thousand times as large as what was received."""
+"""A compressed body can expand to a thousand times its size."""
 _USUAL_PORTS: Final = {"http": 80, "https": 443}
 Address = ipaddress.IPv4Address | ipaddress.IPv6Address
 _CARRIERS: Final = tuple(map(ipaddress.ip_network, ("64:ff9b::/96", "::ffff:0:0:0/96", "::/96")))
-"""RFC 6052, 2765, 4291: IPv6 addresses that end with the IPv4 address they lead to, any of them."""
+"""IPv6 prefixes whose addresses end with an embedded IPv4 address (RFC 6052, 2765, 4291)."""
 _LOCAL_TRANSLATION: Final = ipaddress.ip_network("64:ff9b:1::/48")
-"""RFC 8215: where in them the IPv4 address stands is the network's own business."""
+"""Local-use translation prefix (RFC 8215). The position of the IPv4 address varies by network."""
 _METADATA = frozenset(
     map(
         ipaddress.ip_address,
@@ -49,11 +49,11 @@ _METADATA = frozenset(
         ),
     )
 )
-"""Where clouds tell a machine its own credentials, beside the link-local range."""
+"""Cloud metadata services outside the link-local range."""
 
 
 class OutgoingError(Exception):
-    """The call came to nothing; ``sentence`` says why, for people."""
+    """An outgoing request failed. ``sentence`` is the human-readable message."""
 
     def __init__(self, sentence: str) -> None:
         super().__init__(sentence)
@@ -61,37 +61,37 @@ class OutgoingError(Exception):
 
 
 class OutgoingUnavailable(OutgoingError):
-    """No answer. Trying again may help."""
+    """The server did not respond. Retrying may help."""
 
 
 class OutgoingUnreached(OutgoingUnavailable):
-    """There was not even a connection, so nothing was sent."""
+    """The connection failed, so nothing was sent."""
 
 
 class OutgoingRefused(OutgoingError):
-    """We do not call this address. Trying again cannot help."""
+    """The URL is not allowed. Retrying does not help."""
 
 
 @dataclass(frozen=True)
 class Answer:
-    """What came back."""
+    """The response to an outgoing request."""
 
     status: int
     content: bytes
-    """The first bytes of the body."""
+    """The body, up to the size limit."""
     headers: Mapping[str, str] = field(default_factory=dict)
-    """By their names in small letters, as they came."""
+    """The headers, with lowercase names."""
     is_whole: bool = True
-    """Whether ``content`` is all of the body."""
+    """Whether ``content`` is the complete body."""
 
     @property
     def wait(self) -> float | None:
-        """The seconds that Retry-After asks for (RFC 9110, 10.2.3): a number or a date; none without it."""
+        """The Retry-After delay in seconds (RFC 9110, 10.2.3), or None."""
         return parse_retry_after(self.headers.get("retry-after", ""))
 
     @property
     def text(self) -> str:
-        """The same as characters."""
+        """The body decoded as UTF-8."""
         return self.content.decode("utf-8", "replace")
 
 
@@ -104,38 +104,40 @@ class _Place:
 
 
 def is_allowed(host: str) -> bool:
-    """Return whether the operator allows this host wherever it leads, inside the network too."""
+    """Return whether the host is in OUTGOING_ALLOWED_HOSTS and so may have a private address."""
     return host.lower() in {allowed.lower() for allowed in settings.OUTGOING_ALLOWED_HOSTS}
 
 
 def check_url(url: str) -> str:
-    """Return the host of an address that may be called, without looking it up.
+    """Validate a URL without resolving it and return its host.
 
     Raises:
-        OutgoingRefused: the address is not plain ``https://host[:port]/path``; ``http`` is for hosts
-            that the operator allows.
+        OutgoingBlocked: The URL is not ``https://host[:port]/path``. Only allowed hosts may use
+            HTTP.
     """
     try:
         parts = urlsplit(url)
         host, port = parts.hostname or "", parts.port
     except ValueError:
-        raise OutgoingRefused("This is not an address: use https://host/path.") from None
+        raise OutgoingRefused("Enter a valid URL, such as https://host/path.") from None
     if parts.username or parts.password or parts.fragment or not host or port == 0:
-        raise OutgoingRefused("Use https://host/path, without a user, a password or a fragment.")
+        raise OutgoingRefused(
+            "Enter a URL of the form https://host/path, without a username, password or fragment."
+        )
     if parts.scheme != "https" and not (parts.scheme == "http" and is_allowed(host)):
         raise OutgoingRefused(
-            f"Gatehouse calls https addresses only; {host} may be called by http when the operator "
-            "names it in OUTGOING_ALLOWED_HOSTS."
+            f"The URL must use HTTPS. To use HTTP for {host}, an operator must add it to "
+            "OUTGOING_ALLOWED_HOSTS."
         )
     return host
 
 
 def post(url: str, body: bytes, headers: Mapping[str, str]) -> Answer:
-    """Send the body and return the answer, whatever its status.
+    """Send a POST request and return the response, regardless of its status.
 
     Raises:
-        OutgoingRefused: the address may not be called.
-        OutgoingUnavailable: it cannot be reached or does not answer in time.
+        OutgoingBlocked: The URL is not allowed.
+        OutgoingUnavailable: The server is unreachable or timed out.
     """
     return send("POST", url, body, headers)
 
@@ -149,54 +151,53 @@ def send(
     ca_file: str = "",
     largest: int = LARGEST_ANSWER,
 ) -> Answer:
-    """Make a call of any method and return the answer, whatever its status.
+    """Send a request and return the response, regardless of its status.
 
     Args:
-        method: of HTTP, in capitals.
-        url: what ``check_url`` allows.
-        body: empty when there is none.
-        headers: beside ``Host``, which follows from the address.
-        ca_file: certificates (PEM) under which the other side is believed; those of the system when empty.
-        largest: bytes of the answer that are read.
+        method: The uppercase HTTP method.
+        url: A URL that passes ``check_url``.
+        body: The request body, which may be empty.
+        headers: Request headers. ``Host`` is derived from the URL.
+        ca_file: A PEM file of trusted CAs, or empty for the default CAs.
+        max_bytes: The maximum number of response bytes to read.
 
     Raises:
-        OutgoingRefused: the address may not be called.
-        OutgoingUnreached: there was no connection, so nothing was sent.
-        OutgoingUnavailable: it cannot be reached or does not answer in time; or the certificates cannot
-            be read.
+        OutgoingBlocked: The URL is not allowed.
+        OutgoingConnectFailed: The connection failed, so nothing was sent.
+        OutgoingUnavailable: The request failed or timed out, or ``ca_file`` is unreadable.
     """
-    place = _look_up(url)
+    endpoint = _look_up(url)
     deadline = time.monotonic() + WHOLE_SECONDS
-    address = f"[{place.address}]" if ":" in place.address else place.address
-    checked = place.url._replace(netloc=f"{address}:{place.port}").geturl()
+    address = f"[{endpoint.address}]" if ":" in endpoint.address else endpoint.address
+    pinned_url = endpoint.url._replace(netloc=f"{address}:{endpoint.port}").geturl()
     timeout = httpx.Timeout(READ_SECONDS, connect=CONNECT_SECONDS)
-    believed = _believed(ca_file)
+    ssl_context = _believed(ca_file)
     try:
         with (
             _HeaderDeadline() as header_deadline,
             httpx.Client(
-                timeout=timeout, trust_env=False, follow_redirects=False, verify=believed
+                timeout=timeout, trust_env=False, follow_redirects=False, verify=ssl_context
             ) as client,
             client.stream(
                 method,
-                checked,
+                pinned_url,
                 content=body,
-                headers={**_PLAIN, **headers, "Host": _host_header(place)},
-                extensions={"sni_hostname": place.host, "trace": header_deadline.trace},
+                headers={**_PLAIN, **headers, "Host": _host_header(endpoint)},
+                extensions={"sni_hostname": endpoint.host, "trace": header_deadline.trace},
             ) as response,
         ):
             header_deadline.cancel()
-            said = dict(response.headers)
-            content, is_whole = _beginning(response, largest, deadline)
-            return Answer(response.status_code, content, said, is_whole)
+            response_headers = dict(response.headers)
+            content, is_complete = _beginning(response, largest, deadline)
+            return Answer(response.status_code, content, response_headers, is_complete)
     except (httpx.ConnectError, httpx.ConnectTimeout) as error:
-        raise OutgoingUnreached(_no_answer(place, error)) from error
+        raise OutgoingUnreached(_no_answer(endpoint, error)) from error
     except httpx.HTTPError as error:
-        raise OutgoingUnavailable(_no_answer(place, error)) from error
+        raise OutgoingUnavailable(_no_answer(endpoint, error)) from error
 
 
 class _HeaderDeadline(threading.Timer):
-    """Closes a connection whose response headers are still incomplete after ``WHOLE_SECONDS``.
+    """Closes a connection whose response headers are still incomplete after the total timeout.
 
     httpx limits each read, so a server that sends one byte at a time would never time out.
     """
@@ -227,13 +228,13 @@ class _HeaderDeadline(threading.Timer):
                 connection.shutdown(socket.SHUT_RDWR)
 
 
-def _no_answer(place: _Place, error: httpx.HTTPError) -> str:
-    return f"{place.host} did not answer: {str(error) or type(error).__name__}."
+def _no_answer(endpoint: _Place, error: httpx.HTTPError) -> str:
+    return f"{endpoint.host} did not respond: {str(error) or type(error).__name__}."
 
 
 @functools.cache
 def _usual_certificates() -> ssl.SSLContext:
-    """Read them once: that takes longer than most calls do."""
+    """Return the default TLS context. Cached because loading it is slower than most requests."""
     return httpx.create_ssl_context(trust_env=False)
 
 
@@ -242,14 +243,14 @@ def _believed(ca_file: str) -> ssl.SSLContext:
         return _usual_certificates()
     try:
         return ssl.create_default_context(cafile=ca_file)
-    except OSError as error:  # of which SSLError is one
-        raise OutgoingUnavailable(f"{ca_file} holds no certificates: {error}.") from error
+    except OSError as error:  # includes SSLError
+        raise OutgoingUnavailable(f"Cannot load certificates from {ca_file}: {error}.") from error
 
 
-def _host_header(place: _Place) -> str:
-    """Return the host as a signature over it has it: in small letters, with an unusual port only."""
-    host = f"[{place.host}]" if ":" in place.host else place.host
-    return host if place.port == _USUAL_PORTS[place.url.scheme] else f"{host}:{place.port}"
+def _host_header(endpoint: _Place) -> str:
+    """Return the Host header as request signatures expect it: lowercase, without a default port."""
+    host = f"[{endpoint.host}]" if ":" in endpoint.host else endpoint.host
+    return host if endpoint.port == _USUAL_PORTS[endpoint.url.scheme] else f"{host}:{endpoint.port}"
 
 
 def _look_up(url: str) -> _Place:
@@ -260,18 +261,18 @@ def _look_up(url: str) -> _Place:
 
 
 def resolve(host: str, port: int) -> list[str]:
-    """Return the addresses of a host, when each of them may be called.
+    """Resolve a host and return its addresses if all of them are allowed.
 
     Raises:
-        OutgoingRefused: one leads inside although the operator does not allow the host, or to where a
-            cloud keeps a machine's credentials, which nobody can allow.
-        OutgoingUnavailable: the name has no address now.
+        OutgoingBlocked: An address is a metadata service, or is private and the host is not
+            allowed.
+        OutgoingUnavailable: The host cannot be resolved.
     """
     try:
-        found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+        results = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError) as error:
-        raise OutgoingUnreached(f"The name {host} could not be resolved.") from error
-    addresses = [str(each[4][0]) for each in found]
+        raise OutgoingUnreached(f"Cannot resolve the host {host}.") from error
+    addresses = [str(result[4][0]) for result in results]
     refuse_metadata(host, addresses)
     if not is_allowed(host):
         _refuse_inner(host, addresses)
@@ -279,39 +280,39 @@ def resolve(host: str, port: int) -> list[str]:
 
 
 def refuse_metadata(host: str, addresses: list[str]) -> None:
-    """Refuse a host that leads to a machine's own metadata.
+    """Reject a host that resolves to a metadata service.
 
     Raises:
-        OutgoingRefused: one of the addresses is link-local or a cloud's metadata service.
+        OutgoingBlocked: An address is link-local or a cloud metadata service.
     """
     for address in addresses:
-        known = _carried(ipaddress.ip_address(address.partition("%")[0]))
-        if known.is_link_local or known in _METADATA:
+        ip = _carried(ipaddress.ip_address(address.partition("%")[0]))
+        if ip.is_link_local or ip in _METADATA:
             raise OutgoingRefused(
-                f"{host} leads to {address}, where machines keep their own metadata and credentials. "
-                "Gatehouse never calls it."
+                f"{host} resolves to {address}, a link-local or cloud metadata address. Gatehouse "
+                "never connects to such addresses."
             )
 
 
 def _refuse_inner(host: str, addresses: list[str]) -> None:
-    """Refuse a name if any of its addresses leads inside: loopback, private, link-local, metadata."""
+    """Reject a host with any loopback, private, link-local or other non-public address."""
     for address in addresses:
-        known = ipaddress.ip_address(address.partition("%")[0])
-        if not _is_public(known) or not _is_public(_carried(known)):
+        ip = ipaddress.ip_address(address.partition("%")[0])
+        if not _is_public(ip) or not _is_public(_carried(ip)):
             raise OutgoingRefused(
-                f"{host} leads to {address}, which is not a public address. Gatehouse calls it when "
-                "the operator names the host in OUTGOING_ALLOWED_HOSTS."
+                f"{host} resolves to {address}, which is not a public address. To allow it, an "
+                "operator must add the host to OUTGOING_ALLOWED_HOSTS."
             )
 
 
 def _is_public(address: Address) -> bool:
-    """Return whether it is nobody's inner address; what is reserved leads who knows where."""
-    is_odd = (
+    """Return whether the address is publicly routable. Reserved addresses are not."""
+    is_special = (
         address.is_multicast
         or address in _LOCAL_TRANSLATION
         or (address.is_reserved and not _carries(address))
     )
-    return address.is_global and not is_odd and not getattr(address, "is_site_local", False)
+    return address.is_global and not is_special and not getattr(address, "is_site_local", False)
 
 
 def _carries(address: Address) -> bool:
@@ -319,7 +320,7 @@ def _carries(address: Address) -> bool:
 
 
 def _carried(address: Address) -> Address:
-    """Return the IPv4 address that an IPv6 address stands for or is translated to, else itself."""
+    """Return the IPv4 address embedded in an IPv6 address, or the address itself."""
     if isinstance(address, ipaddress.IPv4Address):
         return address
     if _carries(address):
@@ -327,11 +328,11 @@ def _carried(address: Address) -> Address:
     return address.ipv4_mapped or address.sixtofour or address
 
 
-def _beginning(response: httpx.Response, largest: int, deadline: float) -> tuple[bytes, bool]:
-    """Return the body as far as it is wanted, and whether that is all of it; as it came, never unpacked."""
-    read = b""
+def _beginning(response: httpx.Response, max_bytes: int, deadline: float) -> tuple[bytes, bool]:
+    """Return the raw body up to the size and time limits, and whether it is complete."""
+    body = b""
     for chunk in response.iter_raw():
-        read += chunk
-        if len(read) > largest or time.monotonic() > deadline:
-            return read[:largest], False
-    return read, True
+        body += chunk
+        if len(body) > max_bytes or time.monotonic() > deadline:
+            return body[:max_bytes], False
+    return body, True

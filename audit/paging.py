@@ -1,4 +1,4 @@
-"""Pages of events: by keyset, with as many queries on the first page as on the thousandth."""
+"""Keyset pagination for events, with the same number of queries on every page."""
 
 import heapq
 from collections.abc import Sequence
@@ -19,12 +19,12 @@ LARGEST_ID: Final = 2**63 - 1
 
 @dataclass(frozen=True)
 class LogPage:
-    """One page of events, with their sentences and badges.
+    """A page of events with their descriptions and status badges.
 
     Attributes:
-        events: what is shown, in the order that was asked for.
-        before: the id before which the previous page ends, if there is one.
-        after: the id after which the next page begins, if there is one.
+        events: The events, in the requested order.
+        before: The cursor for the previous page, if any.
+        after: The cursor for the next page, if any.
     """
 
     events: list[Event]
@@ -39,26 +39,28 @@ def page_of(
     after: int | None = None,
     before: int | None = None,
 ) -> LogPage:
-    """Return the events after one of them, or before it, in the order that was asked for.
+    """Return the page of events after or before a cursor.
 
     Args:
-        parts: of what is shown; no event is in two of them.
-        oldest_first: the order of the log, else the newest first.
-        after: the id after which the page begins.
-        before: the id before which it ends; counts only without ``after``.
+        parts: Disjoint querysets to merge.
+        oldest_first: Sort oldest first instead of newest first.
+        after: The ID after which the page starts.
+        before: The ID before which the page ends. Ignored if ``after`` is given.
     """
     backwards = before is not None and after is None
     start = before if backwards else after
-    rising = oldest_first != backwards
-    rows = next_of(parts, start, rising=rising, most=PAGE_SIZE + 1)
-    more, rows = len(rows) > PAGE_SIZE, rows[:PAGE_SIZE]
+    ascending = oldest_first != backwards
+    rows = next_of(parts, start, rising=ascending, most=PAGE_SIZE + 1)
+    has_more, rows = len(rows) > PAGE_SIZE, rows[:PAGE_SIZE]
     if backwards:
         rows.reverse()
-    has_after, has_before = (start is not None, more) if backwards else (more, start is not None)
-    listed = with_sentences(rows)
-    with_sealing(listed)
+    has_after, has_before = (
+        (start is not None, has_more) if backwards else (has_more, start is not None)
+    )
+    events = with_sentences(rows)
+    with_sealing(events)
     return LogPage(
-        listed,
+        events,
         before=rows[0].pk if rows and has_before else None,
         after=rows[-1].pk if rows and has_after else None,
     )
@@ -67,16 +69,16 @@ def page_of(
 def next_of(
     parts: Sequence[EventQuerySet], start: int | None, *, rising: bool, most: int
 ) -> list[Event]:
-    """Return the next events over all parts, in the order of their ids.
+    """Return the next events from all querysets, ordered by ID.
 
     Args:
-        parts: no event is in two of them.
-        start: the id after which they begin; None for the first ones.
-        rising: the order, else falling.
-        most: how many at most.
+        parts: Disjoint querysets to merge.
+        start: The ID after which to start, or None for the first page.
+        ascending: Sort by ascending instead of descending ID.
+        limit: The maximum number of events.
     """
-    next_of_each = [_from(part, start, rising=rising)[:most] for part in parts]
-    merged = heapq.merge(*next_of_each, key=attrgetter("pk"), reverse=not rising)
+    batches = [_from(part, start, rising=rising)[:most] for part in parts]
+    merged = heapq.merge(*batches, key=attrgetter("pk"), reverse=not rising)
     return list(merged)[:most]
 
 
@@ -87,28 +89,28 @@ def _from(events: EventQuerySet, start: int | None, *, rising: bool) -> EventQue
 
 
 class Start(TypedDict):
-    """Where a page begins, as ``page_of`` takes it."""
+    """The pagination cursor, as keyword arguments for ``get_event_page``."""
 
     after: int | None
     before: int | None
 
 
 def asked_for(request: HttpRequest) -> Start:
-    """Return where the page begins; what is no id of ours begins at the beginning."""
+    """Return the request's pagination cursor, ignoring invalid IDs."""
     return Start(after=_id_in(request, "after"), before=_id_in(request, "before"))
 
 
 def _id_in(request: HttpRequest, name: str) -> int | None:
-    number = forms.IntegerField(min_value=0, max_value=LARGEST_ID, required=False)
+    field = forms.IntegerField(min_value=0, max_value=LARGEST_ID, required=False)
     try:
-        found: int | None = number.clean(request.GET.get(name))
+        event_id: int | None = field.clean(request.GET.get(name))
     except forms.ValidationError:
         return None
-    return found
+    return event_id
 
 
 def neighbours(request: HttpRequest, page: LogPage) -> dict[str, str]:
-    """Return the addresses of the pages before and after this one, empty where there is none."""
+    """Return the URLs of the previous and next pages. A URL is empty if there is no such page."""
     urls = {}
     for name, start in (("before", page.before), ("after", page.after)):
         query = request.GET.copy()

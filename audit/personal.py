@@ -1,23 +1,23 @@
-"""Whom a name or a free text concerns: under that person's key it is kept, and with that key it is erased."""
+"""Tag private values with their data subjects, whose keys encrypt and erase them."""
 
 from typing import Protocol, Self
 
 
 class Named(Protocol):
-    """A person as they stand in the log."""
+    """A user as identified in the audit log."""
 
     pseudonym: str
 
     @property
     def display_name(self) -> str:
-        """The name people know them by, now."""
+        """The user's current display name."""
 
 
 class Personal(str):
-    """A private value that concerns others than whoever acts.
+    """A private value about users other than the actor.
 
     Attributes:
-        subjects: the pseudonyms of all whom it concerns; when one of them is erased, it is.
+        subjects: The users' pseudonyms. Erasing any one of them erases the value.
     """
 
     __slots__ = ("subjects",)
@@ -25,17 +25,17 @@ class Personal(str):
     subjects: tuple[str, ...]
 
     def __new__(cls, value: str, *subjects: str) -> Self:
-        """Make the text one of these people's."""
-        made = super().__new__(cls, value)
-        made.subjects = tuple(sorted(set(subjects)))
-        return made
+        """Tag the value with the given pseudonyms."""
+        text = super().__new__(cls, value)
+        text.subjects = tuple(sorted(set(subjects)))
+        return text
 
 
-def about(person: Named, value: str) -> Personal:
-    """Return a text that concerns the person."""
-    return Personal(value, person.pseudonym)
+def about(user: Named, value: str) -> Personal:
+    """Tag a text as the user's personal data."""
+    return Personal(value, user.pseudonym)
 
 
-def name_of(person: Named) -> Personal:
-    """Return the person's name, now."""
-    return about(person, person.display_name)
+def name_of(user: Named) -> Personal:
+    """Return the user's current name, tagged as personal data."""
+    return about(user, user.display_name)

@@ -1,4 +1,4 @@
-"""Statements that run all the time: prepared once a connection, and not composed anew for each call."""
+"""Run frequent queries as prepared statements."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -9,29 +9,27 @@ from django.db import DEFAULT_DB_ALIAS, connections
 Parameters = Mapping[str, Any] | Sequence[Any]
 
 
-def prepared(
-    statement: str, parameters: Parameters, *, binary: bool = False
-) -> list[tuple[Any, ...]]:
-    """Return all rows of a statement, run on the request's own connection and in its transaction.
+def prepared(query: str, parameters: Parameters, *, binary: bool = False) -> list[tuple[Any, ...]]:
+    """Run a prepared query in the current connection and transaction, and return all rows.
 
-    Where queries are logged or wrapped (tests, debugging) it goes Django's way, so that it is counted.
-    Behind a pooler (``DATABASE_PREPARES=False``) it is sent whole every time.
+    Uses Django's cursor when queries are logged or wrapped, so that tests count them. With
+    ``DATABASE_PREPARES=False`` (for connection poolers), the query is not prepared.
 
     Args:
-        statement: a constant of the code; the connection keeps its plan.
-        parameters: its values, by name or in order.
-        binary: fetch numbers, times and bytes as PostgreSQL holds them, which is cheaper to read.
+        query: A constant SQL string. The connection caches its plan.
+        parameters: Named or positional values.
+        binary: Fetch results in binary format, which is faster to decode.
 
     Raises:
-        django.db.DatabaseError: as of any query.
+        django.db.DatabaseError: The query failed.
     """
     connection = connections[DEFAULT_DB_ALIAS]
     if connection.queries_logged or connection.execute_wrappers:
         with connection.cursor() as cursor:
-            cursor.execute(statement, parameters)
+            cursor.execute(query, parameters)
             return list(cursor.fetchall())
     connection.ensure_connection()
     connection.validate_no_broken_transaction()
-    with connection.wrap_database_errors, psycopg.Cursor(connection.connection) as plain:
-        plain.execute(statement, parameters, prepare=True, binary=binary)
-        return plain.fetchall()
+    with connection.wrap_database_errors, psycopg.Cursor(connection.connection) as raw_cursor:
+        raw_cursor.execute(query, parameters, prepare=True, binary=binary)
+        return raw_cursor.fetchall()

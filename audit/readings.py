@@ -1,7 +1,7 @@
-"""What was recorded about readers lately, for all processes of the web together.
+"""Track recently recorded log reads across web processes.
 
-The cache knows. While it is away each process goes by its own memory, so that an account is recorded once
-too often rather than not at all. Two first readings in the same moment may both be recorded.
+While the shared cache is unavailable, each process uses its own, so a read may be recorded twice
+but is never missed. Two concurrent first reads may also both be recorded.
 """
 
 import time
@@ -12,19 +12,19 @@ from django.core.cache import cache
 SECONDS: Final = 3600
 _MOST: Final = 10_000
 _own: Final[dict[str, float]] = {}
-"""Until when, on the monotonic clock."""
+"""Expiry times on the monotonic clock."""
 
 
 def is_remembered(key: str) -> bool:
-    """Return whether this was recorded within the hour; one question to the cache, none to the database."""
+    """Return whether the read was recorded in the last hour. Does not query the database."""
     if cache.get(key) is not None:
         return True
-    # Either it is new, or the cache is away or has lost its memory.
+    # The read is new, or the shared cache is unavailable or was cleared.
     return time.monotonic() < _own.get(key, float("-inf"))
 
 
 def remember(key: str) -> None:
-    """Remember it from now on; call it once the event is committed."""
+    """Mark a read as recorded. Call this after the event is committed."""
     cache.set(key, 1, SECONDS)
     if len(_own) >= _MOST:
         forget()
@@ -32,5 +32,5 @@ def remember(key: str) -> None:
 
 
 def forget() -> None:
-    """Forget what this process remembers by itself."""
+    """Clear this process's local cache."""
     _own.clear()

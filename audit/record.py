@@ -24,10 +24,10 @@ from audit.restored import refuse_after_a_restore
 from common.canonical import NotCanonical, UnsupportedType, canonical_event_bytes
 
 MAX_FREE_TEXT = 4000
-"""Characters of one private value; the rest is cut off."""
+"""Longer private values are truncated to this number of characters."""
 
 LARGEST_BODY = 65_535 - 512
-"""Bytes. A tlog-tiles entry has at most 65,535; the envelope (stamps, stream, number) takes less than 512."""
+"""A tlog-tiles entry is limited to 65,535 bytes, of which the envelope takes less than 512."""
 
 _INSERT = """
 WITH written AS (
@@ -41,35 +41,35 @@ SELECT id, uid, stream_seq, recorded_at, leaf_hash FROM written
 
 
 class Actor(Protocol):
-    """Who acts: a person, a service account, or the portal itself."""
+    """The user, service account or system account that performs an action."""
 
     pseudonym: str
     kind: str
 
     @property
     def display_name(self) -> str:
-        """The name people know them by, now."""
+        """The actor's current display name."""
 
 
 class Subject(Protocol):
-    """What an event is about."""
+    """The object that an event is about."""
 
     @property
     def audit_stream(self) -> str:
-        """The stream its events belong to, such as ``change-request/12``."""
+        """The stream for the object's events, such as ``change-request/12``."""
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in the entry: ``{"type": …, "id": …, "label": …}``; no personal data."""
+        """The object's identity as ``{"type": …, "id": …, "label": …}``, without personal data."""
 
     @property
     def audit_project(self) -> str | None:
-        """The slug of the project it belongs to, if any."""
+        """The slug of the object's project, if any."""
 
 
 @dataclass(frozen=True)
 class Receipt:
-    """What proves that the event was recorded."""
+    """Identifies a recorded event."""
 
     event_id: int
     uid: UUID
@@ -82,8 +82,8 @@ class Receipt:
 def commitment(field: str, value: str, salt: bytes) -> str:
     """Return base64url(SHA-256(salt || field || 0x00 || value)) without padding.
 
-    Salted so that nobody can guess the value from the entry; the field's name is bound so that one
-    value cannot be shown for another.
+    The salt prevents guessing the value. Including the field name prevents swapping values between
+    fields.
     """
     digest = hashlib.sha256(salt + field.encode() + b"\x00" + value.encode()).digest()
     return base64.urlsafe_b64encode(digest).rstrip(b"=").decode()
@@ -99,24 +99,23 @@ def record(
     private: Mapping[str, str] | None = None,
     **data: Any,
 ) -> Receipt:
-    """Append one event to its subject's stream.
+    """Append an event to its subject's stream.
 
     Args:
-        name: which event, with its sentence.
-        subject: what it is about; gives the stream and the project.
-        by: who acted.
+        name: The event type.
+        subject: The affected object, which determines the stream and project.
+        by: The actor.
         outcome: ``success``, ``failure``, ``denied`` or ``error``.
-        private: names and free text. The entry holds only a salted commitment to each; the text itself is
-            kept under the key of whom it concerns: ``by``, or whom ``audit.personal`` says.
-        data: facts for the entry: str, int, bool, None, lists and dicts of these. No floats, no
-            personal data.
+        private: Names and free text, encrypted with the key of ``by`` or of the tagged users.
+            The entry contains only a salted commitment to each value.
+        data: JSON data for the entry, without floats or personal data.
 
     Raises:
-        RuntimeError: there is no transaction, so the change and its event could part.
-        TypeError: the data holds a float, or something that is not JSON.
-        NotRecordable: the data has no canonical form, or is too large for an entry.
-        RestoredFromBackup: the log is to be recovered first.
-        WrongPrivacyKey: the key of whom it concerns cannot be opened.
+        RuntimeError: No transaction is open.
+        TypeError: The data contains a float or a non-JSON value.
+        NotRecordable: The data is too large or has no canonical form.
+        RestoredFromBackup: The log must be recovered first.
+        WrongPrivacyKey: A subject key cannot be decrypted.
     """
     if not connection.in_atomic_block:
         raise RuntimeError("record() must share the transaction of the change it describes.")
@@ -134,40 +133,42 @@ def record(
         "object": subject.audit_object,
         "project": subject.audit_project,
         "data": data,
-        "private": {each.field: commitment(each.field, each.value, each.salt) for each in values},
+        "private": {
+            value.field: commitment(value.field, value.value, value.salt) for value in values
+        },
         "source": _source(origin),
     }
-    sealed = seal(values, keys_of({subject for each in values for subject in each.subjects}))
+    sealed = seal(values, keys_of({subject for value in values for subject in value.subjects}))
     return _insert(subject.audit_stream, _bytes_of(body, name), sealed)
 
 
 def _source(origin: Origin) -> dict[str, str | int]:
     source: dict[str, str | int] = {"channel": origin.channel, "request": origin.request_id}
-    # Only where there is one: all other entries keep the form that they always had.
+    # Omit the key when there is no token, so that other entries keep their format.
     return source if origin.token is None else {**source, "token": origin.token}
 
 
 def _complain_of_missing_words(name: EventName, supplied: set[str]) -> None:
-    # A sentence with a hole must not stop a deployment; the tests turn warnings into errors.
+    # An incomplete description must not stop a deployment. Tests turn this warning into an error.
     if missing := name.words - supplied - ALWAYS_SUPPLIED:
         warnings.warn(f"{name} was recorded without {sorted(missing)}.", stacklevel=3)
 
 
 def _bytes_of(body: dict[str, Any], name: EventName) -> bytes:
     try:
-        composed = canonical_event_bytes(body)
+        serialized = canonical_event_bytes(body)
     except UnsupportedType:
         raise  # a programming error, not invalid input
     except NotCanonical as error:
         raise NotRecordable(
             f"The event cannot be recorded: {error.path} {error.sentence}"
         ) from error
-    if len(composed) > LARGEST_BODY:
+    if len(serialized) > LARGEST_BODY:
         raise NotRecordable(
-            f"The facts of {name} take {len(composed)} bytes, and an entry of the audit log has room "
-            f"for {LARGEST_BODY}. Split what you do into smaller steps."
+            f"The audit event {name} is {len(serialized)} bytes, which exceeds the limit of "
+            f"{LARGEST_BODY}. Split the operation into smaller steps."
         )
-    return composed
+    return serialized
 
 
 def _salted(private: Mapping[str, str], actor: str) -> list[Private]:
@@ -175,16 +176,16 @@ def _salted(private: Mapping[str, str], actor: str) -> list[Private]:
     return [
         Private(
             field,
-            salts[number * SALT : (number + 1) * SALT],
+            salts[index * SALT : (index + 1) * SALT],
             _storable(value[:MAX_FREE_TEXT]),
             value.subjects if isinstance(value, Personal) else (actor,),
         )
-        for number, (field, value) in enumerate(private.items())
+        for index, (field, value) in enumerate(private.items())
     ]
 
 
 def _storable(text: str) -> str:
-    # Whatever somebody typed must not keep what they did from being recorded.
+    # Invalid characters in user input must not prevent the event from being recorded.
     return text.replace("\x00", "").encode(errors="replace").decode()
 
 

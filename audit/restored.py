@@ -1,7 +1,7 @@
-"""Whether the database was restored from a backup: it then holds less of the log than was signed.
+"""Detect a database restored from a backup, which has fewer log entries than were signed.
 
-Until the log is recovered nothing is recorded, and so nothing changes: a number that is given now may be one
-of which the lost entries tell.
+Recording, and therefore every change, is blocked until the log is recovered. Otherwise new rows
+could reuse IDs that the lost entries refer to.
 """
 
 import time
@@ -15,11 +15,11 @@ from audit.publishing.places import directory_of
 from audit.sequencer.start_checks import published_checkpoint
 
 LOOKED_EVERY: Final = 5.0
-"""Seconds for which a process believes that nothing is missing: to restore a database takes longer."""
+"""How long a passing check is cached. Restoring a database takes longer."""
 
 
 class RestoredFromBackup(OperationalError):
-    """The database is not what it was: as bad as none, until the log is recovered."""
+    """The database was restored and is treated as unavailable until the log is recovered."""
 
 
 class _Tree(NamedTuple):
@@ -29,16 +29,16 @@ class _Tree(NamedTuple):
 
 
 def missing_entries() -> int:
-    """Return how many entries were signed that the database does not hold.
+    """Return the number of signed entries that the database lacks.
 
     Raises:
-        DatabaseError: the database does not answer.
+        DatabaseError: The database is unavailable.
     """
     tree = _tree()
     published = published_checkpoint(directory_of(Path(settings.LOG_ROOT), tree.incarnation))
     if published is None or published.origin != tree.origin or published.size <= tree.size:
         return 0
-    # More may have been sealed and signed since the tree was read.
+    # Read the tree again, because more entries may have been signed in the meantime.
     return max(0, published.size - _tree().size)
 
 
@@ -50,32 +50,32 @@ def _tree() -> _Tree:
 
 
 def trouble() -> str:
-    """Return why nothing can be changed now, as a sentence; empty when nothing is missing."""
+    """Return an error message if the database lacks signed entries, or an empty string."""
     missing = missing_entries()
     if not missing:
         return ""
     return (
-        f"The database was restored from a backup that lacks the newest {missing} entries of the audit log. "
-        "Nothing can be changed until whoever runs the portal has recovered it:  manage.py recover_log"
+        f"The database was restored from a backup that lacks the latest {missing} audit log "
+        "entries. Changes are blocked until an operator runs: manage.py recover_log"
     )
 
 
 class _Refusal:
-    """Looks for the whole process, and remembers for some seconds that all is well."""
+    """A per-process restore check that caches a passing result for a few seconds."""
 
     def __init__(self) -> None:
         self.is_well_until = float("-inf")
 
     def __call__(self) -> None:
-        """Let the caller go on.
+        """Check that the database contains all signed entries.
 
         Raises:
-            RestoredFromBackup: says what is to be done.
+            RestoredFromBackup: Entries are missing.
         """
         if time.monotonic() < self.is_well_until:
             return
-        if sentence := trouble():
-            raise RestoredFromBackup(sentence)
+        if message := trouble():
+            raise RestoredFromBackup(message)
         self.is_well_until = time.monotonic() + LOOKED_EVERY
 
 

@@ -1,4 +1,4 @@
-"""An entry of the log as whoever takes it away gets it."""
+"""A log entry as it is exported or streamed."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -7,15 +7,15 @@ from typing import Any
 
 @dataclass(frozen=True, slots=True)
 class Sealed:
-    """An entry in the log.
+    """An entry in the tree.
 
     Attributes:
-        index: its leaf's.
-        event_id: the row's, under which its disclosures are.
-        uid: the event's.
-        raw: the bytes that were hashed.
-        leaf_hash: ``SHA-256(0x00 || raw)``, hexadecimal.
-        entry: what the bytes say.
+        index: The leaf index.
+        event_id: The event's primary key, which also identifies its disclosure.
+        uid: The event's UUID.
+        raw: The hashed bytes.
+        leaf_hash: ``SHA-256(0x00 || raw)`` in hexadecimal.
+        entry: The parsed entry.
     """
 
     index: int
@@ -27,12 +27,12 @@ class Sealed:
 
     @property
     def body(self) -> Mapping[str, Any]:
-        """What the application said; the rest is the database's word."""
+        """The part written by the application. The database adds the envelope."""
         body: Mapping[str, Any] = self.entry["body"]
         return body
 
     @property
     def line(self) -> bytes:
-        """Its line in an ``events.jsonl``: the entry byte for byte, then where it is."""
+        """The line for ``events.jsonl``: the exact entry bytes, followed by the index and hash."""
         tail = f',"index":{self.index},"leaf_hash":"{self.leaf_hash}"}}\n'
         return b'{"entry":' + self.raw + tail.encode()

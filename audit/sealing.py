@@ -1,4 +1,4 @@
-"""How far an event has come: recorded, sealed in a signed checkpoint, witnessed by others; and its proof."""
+"""The status of events (recorded, sealed or witnessed) and their inclusion proofs."""
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
@@ -18,7 +18,7 @@ from audit.tlog.proofs import InclusionProof
 
 
 class Seal(StrEnum):
-    """The badge of an event; each includes the one before."""
+    """An event's status badge. Each status implies the previous one."""
 
     RECORDED = "recorded"
     SEALED = "sealed"
@@ -27,12 +27,12 @@ class Seal(StrEnum):
 
 @dataclass(frozen=True)
 class Sealing:
-    """Where an event stands.
+    """An event's status and position in the log.
 
     Attributes:
-        seal: its badge.
-        index: its leaf index; None while no sequencer has given it one.
-        size: of the first signed checkpoint that covers it; None while there is none.
+        seal: The status.
+        index: The leaf index, or None if the event is not sequenced yet.
+        size: The size of the first signed checkpoint that covers the event, if any.
     """
 
     seal: Seal
@@ -41,7 +41,7 @@ class Sealing:
 
 
 class NotSealed(Exception):
-    """No signed checkpoint covers the event yet; the message is a sentence."""
+    """No signed checkpoint covers the event."""
 
 
 _STANDING: Final = """
@@ -55,12 +55,12 @@ WHERE l.event_id = ANY(%s)
 
 
 def sealing_of(event_ids: Collection[int]) -> dict[int, Sealing]:
-    """Return where each event stands, for a page of events; one query."""
-    found = dict.fromkeys(event_ids, Sealing(Seal.RECORDED))
+    """Return the status of each event, in one query."""
+    statuses = dict.fromkeys(event_ids, Sealing(Seal.RECORDED))
     for event_id, index, size, is_witnessed in rows(_STANDING, list(event_ids)):
         seal = Seal.RECORDED if size is None else Seal.SEALED
-        found[event_id] = Sealing(Seal.WITNESSED if is_witnessed else seal, index, size)
-    return found
+        statuses[event_id] = Sealing(Seal.WITNESSED if is_witnessed else seal, index, size)
+    return statuses
 
 
 _SIZES: Final = """
@@ -80,38 +80,38 @@ _OF_SEAL: Final = {
 
 
 def with_seal(events: EventQuerySet, seal: Seal) -> EventQuerySet:
-    """Return the events whose badge is this one now; one query, for how far the log is signed."""
+    """Filter events by status. Runs one query for the signed and witnessed sizes."""
     ((signed, witnessed),) = rows(_SIZES)
-    reaches = {
+    bounds = {
         Seal.RECORDED: [signed],
         Seal.SEALED: [signed, witnessed],
         Seal.WITNESSED: [witnessed],
     }
-    return events.filter(pk__in=RawSQL(_OF_SEAL[seal], reaches[seal]))  # noqa: S611 -- constants
+    return events.filter(pk__in=RawSQL(_OF_SEAL[seal], bounds[seal]))  # noqa: S611 -- constants
 
 
 def with_sealing(events: Sequence[Event]) -> None:
-    """Set ``sealing`` on each of a page's events; one query for all of them."""
-    standing = sealing_of([event.pk for event in events]) if events else {}
+    """Set ``sealing`` on each event, in one query."""
+    statuses = sealing_of([event.pk for event in events]) if events else {}
     for event in events:
-        event.sealing = standing[event.pk]  # type: ignore[attr-defined]  # set beside the columns
+        event.sealing = statuses[event.pk]  # type: ignore[attr-defined]  # not a model field
 
 
 def log_files() -> LogFiles:
-    """Return the published files of the present log."""
+    """Return the published files of the current log."""
     incarnation = Tree.objects.values_list("incarnation", flat=True).get()
     return LogFiles(directory_of(Path(settings.LOG_ROOT), incarnation))
 
 
 def note_of(checkpoint: Checkpoint) -> Note:
-    """Return a signed checkpoint with the cosignatures that came since."""
+    """Return a checkpoint's signed note with all its cosignatures."""
     lines = checkpoint.cosignatures.order_by("pk").values_list("line", flat=True)
     signatures = [Signature.of_line(line.rstrip("\n")) for line in lines]
     return Note.of(checkpoint.note.encode()).and_signatures(signatures)
 
 
 def newest_checkpoint(*, above: int = -1) -> Checkpoint | None:
-    """Return the newest checkpoint that is witnessed and covers a leaf, else the newest that covers it."""
+    """Return the latest checkpoint larger than ``above``, preferring witnessed checkpoints."""
     covering = Checkpoint.objects.filter(
         origin__in=Tree.objects.values("origin"), size__gt=above
     ).order_by("-size")
@@ -119,20 +119,20 @@ def newest_checkpoint(*, above: int = -1) -> Checkpoint | None:
 
 
 def proof_of(event: Event) -> bytes:
-    """Return the ``.tlog-proof`` that an event is in the log.
+    """Return an event's inclusion proof as a ``.tlog-proof`` file.
 
     Raises:
-        NotSealed: no signed checkpoint covers it yet, or it was kept out of the log.
-        OSError: the published tiles cannot be read here.
+        NotSealed: The event was rejected or is not signed yet.
+        OSError: The published tiles are unreadable.
     """
-    refused = RefusedEntry.objects.filter(event=event).first()
-    if refused:
-        raise NotSealed(f"The event was kept out of the log, and has no proof. {refused.reason}")
+    rejection = RefusedEntry.objects.filter(event=event).first()
+    if rejection:
+        raise NotSealed(f"The event has no proof because the log rejected it. {rejection.reason}")
     index = Leaf.objects.filter(event=event).values_list("idx", flat=True).first()
     checkpoint = newest_checkpoint(above=index) if index is not None else None
     if index is None or checkpoint is None:
         raise NotSealed(
-            "The event is recorded, and no signed checkpoint covers it yet. That takes about a second."
+            "The event is recorded but not yet covered by a signed checkpoint. Try again in a few seconds."
         )
     path = log_files().inclusion_path(index, checkpoint.size)
     return bytes(InclusionProof(index, tuple(path), bytes(note_of(checkpoint))))

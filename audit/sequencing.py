@@ -1,4 +1,4 @@
-"""How the log itself is: whether what is recorded also gets its place in the tree."""
+"""Health check for the sequencer."""
 
 from datetime import datetime, timedelta
 from typing import Final
@@ -19,7 +19,7 @@ SELECT (SELECT reason FROM audit_halt ORDER BY id LIMIT 1),
 
 
 def sequencing() -> str:
-    """Return ``ok``, or why recorded events do not get their place in the tree."""
+    """Return ``ok``, or a message explaining why events are not being sequenced."""
     if restored := trouble():
         return restored
     ((halted, sequenced_at, oldest, now),) = rows(_STANDING)
@@ -27,8 +27,10 @@ def sequencing() -> str:
         return str(halted)
     if oldest is None or _is_recent(oldest, now) or _is_recent(sequenced_at, now):
         return OK
-    return "Recorded events wait for their place in the log, and no sequencer gives it to them."
+    return (
+        "Recorded events are waiting to be added to the log. Check that the sequencer is running."
+    )
 
 
-def _is_recent(moment: datetime | None, now: datetime) -> bool:
-    return moment is not None and now - moment < PATIENCE
+def _is_recent(timestamp: datetime | None, now: datetime) -> bool:
+    return timestamp is not None and now - timestamp < PATIENCE

@@ -1,1 +1,1 @@
-"""What the log does by somebody's will: one write per file."""
+"""User-initiated operations on the audit log, one per module."""

@@ -1,4 +1,4 @@
-"""Announce in the log that a further key will sign it."""
+"""Announce a new signing key in the audit log."""
 
 from django.db import transaction
 
@@ -12,17 +12,17 @@ from audit.tlog.keys import VerifierKey
 
 @transaction.atomic(durable=True)
 def announce_key(vkey: str, *, by: Actor) -> Receipt:
-    """Record a verifier key. The signer signs with its secret half from the next checkpoint on.
+    """Record a verifier key, whose private key the signer uses from the next checkpoint on.
 
-    The former key signs that checkpoint too, which is what makes the announcement the log's own word.
+    The previous key also signs that checkpoint, which authenticates the announcement.
 
     Raises:
-        NotRecordable: it is no verifier key.
+        NotRecordable: The verifier key is invalid.
     """
     try:
         key = VerifierKey.of(vkey)
     except Malformed as error:
-        raise NotRecordable(f"This is no verifier key: {error}") from error
+        raise NotRecordable(f"Invalid verifier key: {error}") from error
     return record(
         AuditEvent.KEY_ROTATED,
         subject=TheLog(),

@@ -1,4 +1,4 @@
-"""Record that somebody read the log: once an hour for each account, way, project and API token."""
+"""Record reads of the audit log, once an hour per account, channel, project and API token."""
 
 import hashlib
 from collections.abc import Mapping
@@ -17,7 +17,7 @@ from audit.the_log import TheLog
 
 
 class Way(StrEnum):
-    """How it was read. What is exported or taken away in a pack leaves events of its own."""
+    """How the log was read. Exports and evidence packs have their own events."""
 
     PAGES = "pages"
     API = "REST API"
@@ -27,22 +27,22 @@ class Way(StrEnum):
 def record_reading(
     way: Way, *, by: Any, wanted: Mapping[str, Any] | None = None, project: str | None = None
 ) -> None:
-    """Record the reading, unless the same was recorded within the hour.
+    """Record a read, unless the same read was recorded in the last hour.
 
-    Call it when the answer is ready and before it leaves: who cannot be recorded gets no answer.
+    Call this before sending the response, so that no data is returned if recording fails.
 
     Args:
-        way: how.
-        by: the account that reads.
-        wanted: what it asked for, as ``EventFilter`` cleans it; the words of a search are kept apart.
-        project: whose part of the log it is; None when it is of several.
+        way: How the log was read.
+        by: The reading account.
+        wanted: The cleaned filters. Search terms are stored as private values.
+        project: The project slug, or None for several projects.
 
     Raises:
-        DatabaseError: it cannot be recorded.
+        DatabaseError: The event cannot be recorded.
     """
-    # What was typed may be no slug at all, and not every cache takes every character.
-    place = hashlib.sha256(project.encode()).hexdigest() if project else ""
-    key = f"audit:read:{by.pk}:{way.name}:{place}:{current_origin().token or ''}"
+    # The project is user input and may contain characters that are invalid in cache keys.
+    project_hash = hashlib.sha256(project.encode()).hexdigest() if project else ""
+    key = f"audit:read:{by.pk}:{way.name}:{project_hash}:{current_origin().token or ''}"
     if is_remembered(key):
         return
     _record(way, wanted or {}, project, by=by)
@@ -51,13 +51,13 @@ def record_reading(
 
 @transaction.atomic(durable=True)
 def _record(way: Way, wanted: Mapping[str, Any], project: str | None, *, by: Actor) -> None:
-    asked, words = asked_of(wanted), wanted.get("text")
+    used_filters, search_terms = asked_of(wanted), wanted.get("text")
     record(
         AuditEvent.READ,
         subject=replace(TheLog(), audit_project=project),
         by=by,
-        private={"words": words} if words else {},
+        private={"words": search_terms} if search_terms else {},
         way=str(way),
-        scope=in_words(asked, has_words=bool(words)),
-        asked=asked,
+        scope=in_words(used_filters, has_words=bool(search_terms)),
+        asked=used_filters,
     )

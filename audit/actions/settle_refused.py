@@ -1,4 +1,4 @@
-"""Say what came of entries that the sequencer kept out of the tree."""
+"""Record the review of entries that the sequencer rejected."""
 
 from typing import Final
 
@@ -12,34 +12,38 @@ from audit.sequencer.form import is_a_stream
 from audit.the_log import TheLog
 
 AT_ONCE: Final = 200
-"""Refused entries in one event: the names of their streams must fit into it."""
+"""Rejected entries per event, limited so that their stream names fit in the event."""
 
 
 @transaction.atomic(durable=True)
 def settle_refused(because: str, *, by: Actor) -> list[Receipt]:
-    """Record that somebody looked into what was refused so far; the alarm about it ends.
+    """Record that all entries rejected so far were reviewed, which resolves their alert.
 
-    The entries stay out of the tree, and their numbers stay gaps in their streams. The events say which
-    numbers these are, so that whoever verifies the log finds each gap explained in it.
+    The entries stay out of the tree and leave gaps in their streams. The events list the sequence
+    numbers, so that a verifier finds an explanation for each gap.
 
     Raises:
-        NotRecordable: nothing was refused since the last time, or no reason is given.
+        NotRecordable: There are no unreviewed entries, or the reason is empty.
     """
-    found = list(refused_entries().values_list("pk", "event__stream", "event__stream_seq"))
-    if not found:
-        raise NotRecordable("No entry was refused that nobody has looked into.")
+    rejected = list(refused_entries().values_list("pk", "event__stream", "event__stream_seq"))
+    if not rejected:
+        raise NotRecordable("There are no rejected entries to review.")
     if not because.strip():
-        raise NotRecordable("Say what you found: who recorded it, and what was done about that.")
+        raise NotRecordable(
+            "Enter a reason that states who recorded the entries and what action was taken."
+        )
     return [
         record(
             AuditEvent.REFUSALS_SETTLED,
             subject=TheLog(),
             by=by,
             private={"reason": because},
-            entries=len(some),
-            up_to=some[-1][0],
-            # Of a stream that was refused for its name nothing is in the log.
-            refused=[[stream, seq] for _, stream, seq in some if is_a_stream(stream)],
+            entries=len(batch),
+            up_to=batch[-1][0],
+            # Omit invalid stream names: the log has no entries for them.
+            refused=[[stream, seq] for _, stream, seq in batch if is_a_stream(stream)],
         )
-        for some in (found[at : at + AT_ONCE] for at in range(0, len(found), AT_ONCE))
+        for batch in (
+            rejected[offset : offset + AT_ONCE] for offset in range(0, len(rejected), AT_ONCE)
+        )
     ]

@@ -1,6 +1,6 @@
-"""Time-stamp anchors (RFC 3161): an authority outside says when a checkpoint existed at the latest.
+"""RFC 3161 timestamps, which prove that a checkpoint existed by a given time.
 
-What is stamped is the checkpoint's text, its three lines without signatures. To check one by hand::
+The timestamp covers the checkpoint's three lines without signatures. To verify one manually::
 
     openssl ts -verify -in checkpoint.tsr -data checkpoint.body -CAfile roots.pem
 """

@@ -1,4 +1,4 @@
-"""Have the newest checkpoint stamped once a day."""
+"""Timestamp the latest checkpoint once a day."""
 
 from datetime import timedelta
 from pathlib import Path
@@ -34,7 +34,7 @@ INSERT INTO audit_anchor (checkpoint_id, kind, authority, token) VALUES (%s, %s,
 
 
 def checkpoint_to_anchor(tree: Tree) -> Checkpoint | None:
-    """Return the newest checkpoint if a stamp is due, None if the last one is young or nothing is new."""
+    """Return the latest checkpoint, or None if it needs no timestamp yet."""
     checkpoint = newest_checkpoint(tree)
     last = Anchor.objects.filter(checkpoint__origin=tree.origin).order_by("-pk").first()
     if checkpoint is None or last is None:
@@ -44,27 +44,27 @@ def checkpoint_to_anchor(tree: Tree) -> Checkpoint | None:
 
 
 def anchor(checkpoint: Checkpoint, *, signer_url: str) -> Stamp:
-    """Get a stamp over the checkpoint's text, verify it and keep it.
+    """Request, verify and store a timestamp for a checkpoint.
 
     Args:
-        checkpoint: what to stamp.
-        signer_url: the database, as the role that may add anchors.
+        checkpoint: The checkpoint to timestamp.
+        signer_url: Database URL for the role that may insert anchors.
 
     Raises:
-        AnchorInvalid: the authority did not answer with a stamp that holds.
-        OutgoingError: it did not answer, or may not be called.
-        psycopg.Error: the stamp could not be kept.
+        InvalidTimestamp: The authority returned no valid timestamp.
+        OutgoingError: The authority is unavailable or its URL is not allowed.
+        psycopg.Error: The timestamp could not be stored.
     """
     data = Note.of(checkpoint.note.encode()).text.encode()
     verifier = StampVerifier.of_file(Path(settings.TIMESTAMP_ROOTS_FILE))
     request = request_for(data)
     headers = {"content-type": QUERY_TYPE, "user-agent": "Gatehouse"}
-    answer = post(settings.TIMESTAMP_URL, request.as_bytes(), headers)
-    if answer.status != _OK:
-        raise AnchorInvalid(f"The time-stamp authority answered {answer.status}.")
-    stamp = verifier.verify(answer.content, data, request=request)
+    response = post(settings.TIMESTAMP_URL, request.as_bytes(), headers)
+    if response.status != _OK:
+        raise AnchorInvalid(f"The timestamp authority returned HTTP {response.status}.")
+    stamp = verifier.verify(response.content, data, request=request)
     with psycopg.connect(signer_url, connect_timeout=5) as signer:
-        signer.execute(_ADD, [checkpoint.pk, RFC_3161, stamp.authority, answer.content])
+        signer.execute(_ADD, [checkpoint.pk, RFC_3161, stamp.authority, response.content])
     with transaction.atomic():
         record(
             AuditEvent.ANCHORED,

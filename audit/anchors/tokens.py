@@ -1,4 +1,4 @@
-"""Requests, responses and their verification. Pure: bytes in, bytes out."""
+"""Build RFC 3161 timestamp requests and verify the responses."""
 
 import hashlib
 from collections.abc import Sequence
@@ -22,81 +22,80 @@ QUERY_TYPE: Final = "application/timestamp-query"
 
 
 class AnchorInvalid(Exception):
-    """A time stamp proves nothing; the message is a sentence."""
+    """A timestamp cannot be parsed or verified."""
 
 
 @dataclass(frozen=True)
 class Stamp:
-    """What a response says: the time, in UTC, and who says so."""
+    """The time (UTC) and issuing authority of a timestamp."""
 
     time: datetime
     authority: str
 
 
 def request_for(data: bytes) -> TimeStampRequest:
-    """Return a request to stamp the SHA-256 of the data, with a nonce and for the signer's certificate."""
+    """Build a request for the data's SHA-256 hash, with a nonce, that also requests the certificate."""
     return TimestampRequestBuilder().data(data).hash_algorithm(HashAlgorithm.SHA256).build()
 
 
 def stamp_in(response: bytes, data: bytes) -> Stamp:
-    """Return what a response over the data says, without asking who signed it.
+    """Parse a timestamp response without verifying its signature.
 
     Args:
-        response: the DER of a TimeStampResp.
-        data: what was stamped, by its SHA-256 as ``request_for`` asks.
+        response: A DER-encoded TimeStampResp.
+        data: The timestamped data.
 
     Raises:
-        AnchorInvalid: it is no response, no stamp was granted, or it is over something else.
+        InvalidTimestamp: The response is malformed, was not granted or covers other data.
     """
     try:
-        said = decode_timestamp_response(response).tst_info
-        stamped = said.message_imprint.message
+        info = decode_timestamp_response(response).tst_info
+        imprint = info.message_imprint.message
     except ValueError as error:
-        raise AnchorInvalid(f"The time stamp cannot be read: {error}.") from error
-    if stamped != hashlib.sha256(data).digest():
-        raise AnchorInvalid("The time stamp is over something else.")
-    return Stamp(said.gen_time.astimezone(UTC), _name_of(said.name))
+        raise AnchorInvalid(f"Cannot parse the timestamp: {error}.") from error
+    if imprint != hashlib.sha256(data).digest():
+        raise AnchorInvalid("The timestamp covers different data.")
+    return Stamp(info.gen_time.astimezone(UTC), _name_of(info.name))
 
 
 class StampVerifier:
-    """Believes stamps under some root certificates."""
+    """Verifies timestamps against trusted root certificates."""
 
     def __init__(self, roots: Sequence[Certificate]) -> None:
-        """Believe what leads to one of these.
+        """Trust the given root certificates.
 
         Raises:
-            AnchorInvalid: there is none.
+            InvalidTimestamp: No certificates were given.
         """
         if not roots:
-            raise AnchorInvalid("No certificate is given under which time stamps are believed.")
+            raise AnchorInvalid("No trusted root certificates are configured for timestamps.")
         self._roots = list(roots)
 
     @classmethod
     def of_file(cls, file: Path) -> "StampVerifier":
-        """Read the roots from a PEM file.
+        """Load the root certificates from a PEM file.
 
         Raises:
-            AnchorInvalid: it cannot be read or holds no certificate.
+            InvalidTimestamp: The file is unreadable or contains no certificates.
         """
         try:
             return cls(load_pem_x509_certificates(file.read_bytes()))
         except (OSError, ValueError) as error:
-            raise AnchorInvalid(f"{file} holds no certificates: {error}") from error
+            raise AnchorInvalid(f"Cannot load certificates from {file}: {error}") from error
 
     def verify(
         self, response: bytes, data: bytes, *, request: TimeStampRequest | None = None
     ) -> Stamp:
-        """Return what a response says about the data.
+        """Verify a timestamp response and return its time and authority.
 
         Args:
-            response: the DER of a TimeStampResp.
-            data: what was stamped.
-            request: the request that it answers, whose nonce it must repeat; None when it is read again
-                later.
+            response: A DER-encoded TimeStampResp.
+            data: The timestamped data.
+            request: The request whose nonce must match, or None for a stored response.
 
         Raises:
-            AnchorInvalid: it is no response, no stamp was granted, it is over something else, or it is
-                not signed under a root that is believed.
+            InvalidTimestamp: The response is malformed, not granted, untrusted or covers other
+                data.
         """
         try:
             decoded = decode_timestamp_response(response)
@@ -104,10 +103,10 @@ class StampVerifier:
             for root in self._roots:
                 builder = builder.add_root_certificate(root)
             builder.build().verify_message(decoded, data)
-            said = decoded.tst_info
+            info = decoded.tst_info
         except (VerificationError, ValueError) as error:
-            raise AnchorInvalid(f"The time stamp does not hold: {error}.") from error
-        return Stamp(said.gen_time.astimezone(UTC), _name_of(decoded.tst_info.name))
+            raise AnchorInvalid(f"The timestamp is invalid: {error}.") from error
+        return Stamp(info.gen_time.astimezone(UTC), _name_of(decoded.tst_info.name))
 
 
 def _name_of(name: object) -> str:

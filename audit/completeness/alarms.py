@@ -1,4 +1,4 @@
-"""Raise an alarm and lift it, each with its event."""
+"""Raise and resolve log integrity alerts, and record an event for each change."""
 
 from datetime import datetime
 
@@ -11,22 +11,22 @@ from audit.record import record
 from audit.the_log import TheLog, the_watcher
 
 
-def raise_alarm(kind: str, sentence: str, *, about: str = "") -> Alarm:
-    """Say that something is wrong, once: an alarm that is open stays as it is, with its newest sentence."""
+def raise_alarm(kind: str, message: str, *, about: str = "") -> Alarm:
+    """Raise an alert, or update the message of the matching open alert."""
     with transaction.atomic():
         alarm, is_new = Alarm.objects.select_for_update().get_or_create(
-            kind=kind, about=about, lifted_at=None, defaults={"sentence": sentence}
+            kind=kind, about=about, lifted_at=None, defaults={"sentence": message}
         )
         if is_new:
-            _record(AuditEvent.ALARM_RAISED, sentence, alarm, outcome="failure")
-        elif alarm.sentence != sentence:
-            alarm.sentence = sentence
+            _record(AuditEvent.ALARM_RAISED, message, alarm, outcome="failure")
+        elif alarm.sentence != message:
+            alarm.sentence = message
             alarm.save(update_fields=["sentence"])
     return alarm
 
 
-def lift_alarm(kind: str, because: str, *, about: str = "", now: datetime | None = None) -> None:
-    """Say that it is right again, if there is an alarm about it."""
+def lift_alarm(kind: str, reason: str, *, about: str = "", now: datetime | None = None) -> None:
+    """Resolve the matching open alert, if any."""
     if not Alarm.objects.filter(kind=kind, about=about, lifted_at=None).exists():
         return
     with transaction.atomic():
@@ -34,23 +34,23 @@ def lift_alarm(kind: str, because: str, *, about: str = "", now: datetime | None
             kind=kind, about=about, lifted_at=None
         ):
             alarm.lifted_at = now or timezone.now()
-            alarm.lifted_because = because
+            alarm.lifted_because = reason
             alarm.save(update_fields=["lifted_at", "lifted_because"])
-            _record(AuditEvent.ALARM_LIFTED, because, alarm)
+            _record(AuditEvent.ALARM_LIFTED, reason, alarm)
 
 
 def open_alarms() -> list[Alarm]:
-    """Return what is wrong now, oldest first."""
+    """Return the open alerts, oldest first."""
     return list(Alarm.objects.filter(lifted_at=None).order_by("pk"))
 
 
-def _record(name: AuditEvent, why: str, alarm: Alarm, *, outcome: str = "success") -> None:
+def _record(name: AuditEvent, message: str, alarm: Alarm, *, outcome: str = "success") -> None:
     record(
         name,
         subject=TheLog(),
         by=the_watcher(),
         outcome=outcome,
-        why=why,
+        why=message,
         alarm=alarm.pk,
         kind=str(alarm.kind),
         about=alarm.about,

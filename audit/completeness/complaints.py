@@ -1,34 +1,33 @@
-"""Sentences about what is wrong: all are counted, the first of each kind are told."""
+"""Collect the problems found during verification."""
 
 from collections import Counter
 from typing import Final
 
 TOLD: Final = 5
-"""A log that was cut to pieces is not told piece by piece."""
+"""Further problems of the same kind are only counted, to keep the report readable."""
 
 
 class Complaints:
-    """Collects what a verification finds."""
+    """Counts all problems and keeps the first few messages of each kind."""
 
     def __init__(self) -> None:
-        """Begin with none."""
         self._sentences: list[str] = []
         self._counts: Counter[str] = Counter()
 
-    def add(self, kind: str, sentence: str) -> None:
-        """Add one; ``kind`` groups those that are alike."""
+    def add(self, kind: str, message: str) -> None:
+        """Add a problem. ``kind`` groups similar problems."""
         self._counts[kind] += 1
         if self._counts[kind] <= TOLD:
-            self._sentences.append(sentence)
+            self._sentences.append(message)
 
     def __bool__(self) -> bool:
         return bool(self._counts)
 
     def sentences(self) -> list[str]:
-        """Return what was found; of many alike, how many more there are."""
-        more = [
-            f"And {count - TOLD} more of the kind “{kind}”."
+        """Return the messages, followed by the number omitted for each kind."""
+        summaries = [
+            f"Omitted {count - TOLD} more problems of type “{kind}”."
             for kind, count in self._counts.items()
             if count > TOLD
         ]
-        return self._sentences + more
+        return self._sentences + summaries

@@ -1,4 +1,4 @@
-"""The sealed entries in the order of their leaves, streamed: the memory that this takes is bounded."""
+"""Stream the tree's entries in leaf order, using bounded memory."""
 
 from collections.abc import Iterator
 from typing import Final, NamedTuple
@@ -9,15 +9,15 @@ CHUNK: Final = 1000
 
 
 class Sealed(NamedTuple):
-    """One leaf with what belongs to it.
+    """A leaf with its event data.
 
     Attributes:
-        idx: of the leaf.
-        leaf_hash: as the tree has it.
-        event_hash: as the event has it; None if there is no such event.
-        entry: the bytes that were hashed.
-        agrees: whether the columns that are shown say what the entry says.
-        head: the root that was signed for the tree that ends with this leaf, if one was.
+        idx: The leaf index.
+        leaf_hash: The hash stored in the tree.
+        event_hash: The hash stored on the event, or None if the event is missing.
+        entry: The hashed bytes.
+        columns_match: Whether the event's columns match the entry.
+        signed_root: The signed root of the tree that ends at this leaf, if any.
     """
 
     idx: int
@@ -28,7 +28,7 @@ class Sealed(NamedTuple):
     head: bytes | None
 
 
-# The pages read the columns, and only the entry is sealed: whoever changes a column must be found too.
+# Pages display the columns but only the entry is hashed, so modified columns must be detected too.
 _AGREES: Final = """
     convert_from(e.entry, 'UTF8')::jsonb = jsonb_build_object(
         'at', to_char(e.recorded_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
@@ -49,16 +49,16 @@ _TYPES: Final = ["int8", "bytea", "bytea", "bytea", "bool", "bytea"]
 
 
 def sealed_entries(*, with_columns: bool = True) -> Iterator[Sealed]:
-    """Yield every leaf of the present snapshot.
+    """Yield every leaf in the current snapshot.
 
     Args:
-        with_columns: compare the columns too. Fails if an entry is no JSON any more.
+        with_columns: Also compare the columns, which fails if an entry is not valid JSON.
 
     Raises:
-        psycopg.DataError: an entry cannot be compared with its columns.
+        psycopg.DataError: An entry cannot be compared with its columns.
     """
-    statement = _SEALED.format(agrees=_AGREES if with_columns else "NULL::bool")
+    query = _SEALED.format(agrees=_AGREES if with_columns else "NULL::bool")
     connection.ensure_connection()
-    with connection.connection.cursor() as cursor, cursor.copy(statement) as copy:
+    with connection.connection.cursor() as cursor, cursor.copy(query) as copy:
         copy.set_types(_TYPES)
         yield from map(Sealed._make, copy.rows())

@@ -1,4 +1,4 @@
-"""The published files of the log: compared with what the database holds."""
+"""Compare the log's published files with the database."""
 
 from collections.abc import Sequence
 from pathlib import Path
@@ -11,27 +11,27 @@ from audit.tlog.tiles import WIDTH, Edge, Tile, decode_bundle, encode_bundle
 
 
 class PublishedFiles:
-    """Follows the tree as it is recomputed, and compares each tile and bundle with its file."""
+    """Compares each tile and entry bundle with its file while the tree is recomputed."""
 
-    def __init__(self, directory: Path, size: int, complaints: Complaints) -> None:
-        """Compare what lies below ``directory``, which holds a tree of ``size``."""
+    def __init__(self, directory: Path, size: int, problems: Complaints) -> None:
+        """Compare the files in ``directory``, which contains a tree of ``size`` entries."""
         self._files = LogFiles(directory)
         self.size = size
-        self._complaints = complaints
+        self._complaints = problems
         self._edge = Edge()
         self._bundle = 0
         self._entries: list[bytes] = []
 
     def follow(self, leaves: Sequence[bytes], entries: Sequence[bytes]) -> None:
-        """Go on with these leaf hashes and their entries."""
-        wanted = max(0, self.size - self._edge.size)
-        for tile, data in self._edge.extend(leaves[:wanted]):
+        """Compare the next leaf hashes and their entries."""
+        remaining = max(0, self.size - self._edge.size)
+        for tile, data in self._edge.extend(leaves[:remaining]):
             self._compare(tile, data)
-        for entry in entries[:wanted]:
+        for entry in entries[:remaining]:
             self._entries.append(entry)
             if len(self._entries) == WIDTH:
                 self._compare_entries()
-        if wanted and self._edge.size == self.size:
+        if remaining and self._edge.size == self.size:
             self._compare_edge()
 
     def _compare_edge(self) -> None:
@@ -44,7 +44,7 @@ class PublishedFiles:
         published = self._read(tile)
         if published is None or published[: len(data)] == data:
             return
-        at = next(
+        offset = next(
             (
                 number
                 for number in range(tile.width)
@@ -53,10 +53,10 @@ class PublishedFiles:
             ),
             tile.width,
         )
-        first = tile.index * WIDTH + at
-        what = f"leaf {first}" if tile.level == 0 else f"node {first} of level {tile.level}"
+        first = tile.index * WIDTH + offset
+        location = f"leaf {first}" if tile.level == 0 else f"node {first} of level {tile.level}"
         self._complaints.add(
-            "published tile", f"The published {tile.path} differs from the database at {what}."
+            "published tile", f"The published {tile.path} differs from the database at {location}."
         )
 
     def _compare_entries(self) -> None:
@@ -64,23 +64,25 @@ class PublishedFiles:
         tile = Tile(None, self._bundle, len(entries))
         self._bundle += 1
         published = self._read(tile)
-        wanted = encode_bundle(entries)
-        if published is None or published[: len(wanted)] == wanted:
+        expected = encode_bundle(entries)
+        if published is None or published[: len(expected)] == expected:
             return
         try:
-            said = decode_bundle(published)
+            published_entries = decode_bundle(published)
         except Malformed:
-            said = []
-        at = next((n for n, entry in enumerate(entries) if said[n : n + 1] != [entry]), 0)
+            published_entries = []
+        offset = next(
+            (n for n, entry in enumerate(entries) if published_entries[n : n + 1] != [entry]), 0
+        )
         self._complaints.add(
             "published entries",
-            f"The published {tile.path} differs from the database at entry {tile.index * WIDTH + at}.",
+            f"The published {tile.path} differs from the database at entry {tile.index * WIDTH + offset}.",
         )
 
     def _read(self, tile: Tile) -> bytes | None:
-        """Return the tile, or the longer one that it grew into while we read."""
+        """Return the tile, or the wider tile that replaced it during verification."""
         try:
             return self._files.read(tile)
         except OSError:
-            self._complaints.add("unreadable", f"The published {tile.path} cannot be read.")
+            self._complaints.add("unreadable", f"Cannot read the published file {tile.path}.")
             return None

@@ -1,18 +1,18 @@
-"""What is known about the log's health. None of it is evidence: that is the log itself."""
+"""Models for the log's health. They are operational data, not evidence."""
 
 from django.db import models
 from django.db.models.functions import Now
 
 
 class VerificationRun(models.Model):
-    """One verification of the whole log. Its row is written at its end and never changed.
+    """The result of a full log verification. Written once, when the run ends.
 
     Attributes:
-        origin: the log's name.
-        size: entries in the tree that was recomputed.
-        root: of that tree as recomputed, hexadecimal.
-        checkpoints: signed checkpoints that were compared with it.
-        findings: sentences about what is wrong; none when ``ok``.
+        origin: The log's name.
+        size: The number of entries in the recomputed tree.
+        root: The recomputed root hash, in hexadecimal.
+        checkpoints: The number of signed checkpoints compared.
+        findings: Error messages. Empty if ``ok``.
     """
 
     id = models.BigAutoField(primary_key=True)
@@ -33,28 +33,28 @@ class VerificationRun(models.Model):
 
 
 class AlarmKind(models.TextChoices):
-    """What may be wrong with the log."""
+    """Types of log integrity alert."""
 
     VERIFICATION = "verification", "Verification"
-    WITNESS = "witness", "A witness contradicts"
+    WITNESS = "witness", "Witness conflict"
     UNWITNESSED = "unwitnessed", "Not witnessed"
     SEALING = "sealing", "Not sealed"
-    REFUSED = "refused", "Refused entries"
-    SILENCE = "silence", "Silence"
+    REFUSED = "refused", "Rejected entries"
+    SILENCE = "silence", "No heartbeat"
     RESTORED = "restored", "Restored from a backup"
-    CLOCK = "clock", "The clock is off"
+    CLOCK = "clock", "Clock skew"
     UNVERIFIED = "unverified", "Not verified"
-    UNKEPT = "unkept", "Not kept elsewhere"
-    STREAM = "stream", "Not sent to a destination"
+    UNKEPT = "unkept", "Checkpoint copy failed"
+    STREAM = "stream", "Streaming delayed"
 
 
 class Alarm(models.Model):
-    """Something about the log that people must look at; shown on every page until it is lifted."""
+    """A log integrity alert, shown on every page until it is resolved."""
 
     id = models.BigAutoField(primary_key=True)
     kind = models.CharField(max_length=20, choices=AlarmKind)
     about = models.TextField(blank=True)
-    """Which witness, for instance. One alarm of a kind is open about one thing."""
+    """The affected object, such as a witness. Only one alert per kind and object can be open."""
     sentence = models.TextField()
     raised_at = models.DateTimeField(db_default=Now())
     lifted_at = models.DateTimeField(null=True)
@@ -75,16 +75,16 @@ class Alarm(models.Model):
 
 
 class WitnessStanding(models.Model):
-    """What a witness last answered."""
+    """The latest response from a witness."""
 
     label = models.TextField(primary_key=True)
     url = models.TextField()
     size = models.BigIntegerField(default=0)
-    """Of the largest checkpoint that it cosigned."""
+    """The size of the largest checkpoint that the witness cosigned."""
     cosigned_at = models.DateTimeField(null=True)
     asked_at = models.DateTimeField(null=True)
     trouble = models.TextField(blank=True)
-    """Why it did not cosign when it was last asked; empty if it did."""
+    """The error from the last request, or empty if the witness cosigned."""
 
     class Meta:
         app_label = "audit"

@@ -1,4 +1,4 @@
-"""How far a verification of the whole log is. Only a courtesy: what it found is a row and an event."""
+"""Cache the progress of a running verification, for display only."""
 
 import time
 from collections.abc import Iterator
@@ -11,30 +11,30 @@ from audit.completeness.entries import Sealed
 _KEY: Final = "audit:verification-progress"
 _EVERY: Final = 1.0
 _FORGOTTEN_AFTER: Final = 60
-"""Seconds: a verification that says nothing for so long is not shown as going on."""
+"""Progress that is not updated within this time is no longer shown."""
 
 
 def with_progress(entries: Iterator[Sealed], total: int) -> Iterator[Sealed]:
-    """Yield the entries, and say about once a second how many went by."""
-    last = time.monotonic()
+    """Yield the entries and update the progress about once a second."""
+    updated_at = time.monotonic()
     _tell(0, total)
-    for number, sealed in enumerate(entries, start=1):
-        if number % 1000 == 0 and time.monotonic() - last >= _EVERY:
-            last = time.monotonic()
+    for number, leaf in enumerate(entries, start=1):
+        if number % 1000 == 0 and time.monotonic() - updated_at >= _EVERY:
+            updated_at = time.monotonic()
             _tell(number, total)
-        yield sealed
+        yield leaf
     _tell(total, total)
 
 
 def forget() -> None:
-    """Say that no verification is going on."""
+    """Clear the stored progress."""
     cache.delete(_KEY)
 
 
 def progress() -> tuple[int, int] | None:
-    """Return how many entries of how many were verified; None when nobody says so."""
-    found: tuple[int, int] | None = cache.get(_KEY)
-    return found
+    """Return the verified and total entry counts, or None if no verification is running."""
+    counts: tuple[int, int] | None = cache.get(_KEY)
+    return counts
 
 
 def _tell(done: int, total: int) -> None:

@@ -1,4 +1,4 @@
-"""Whether every event is either sealed or waits to be, every stream is dense, and a search finds them."""
+"""Check the sequencer queue, stream order and search index for consistency."""
 
 from typing import Final
 
@@ -40,55 +40,55 @@ WHERE l.idx >= %s AND l.idx < %s
     AND w.words <> audit_words_of(e.stream, e.uid, e.leaf_hash, e.facts) ORDER BY l.idx LIMIT 100
 """
 WORDS_DRAWN_AGAIN: Final = 5000
-"""Entries whose words one verification draws again: to draw them takes longer than all else. All have
-their turn, night by night, if the log does not grow by more than half as many in a night."""
+"""Entries whose search terms one verification recomputes, which is its slowest step.
+
+Nightly runs eventually cover all entries if the log grows by at most half this number per day.
+"""
 
 
-def check_search(complaints: Complaints) -> None:
-    """The search finds every entry that it says to know, and by its own words."""
+def check_search(problems: Complaints) -> None:
+    """Check that the search index contains the correct terms for every indexed entry."""
     ((missing,),) = rows(_NOT_FOUND)
     if missing:
-        complaints.add(
+        problems.add(
             "search",
-            f"{missing} entries are not in the index, although it says to have them: no search finds them.",
+            f"{missing} entries are marked as indexed but are missing from the search index.",
         )
     for (index,) in rows(_SAYS_OTHERWISE, *_whose_turn_it_is()):
-        complaints.add(
-            "words", f"The index has other words for entry {index} than the entry itself."
-        )
+        problems.add("words", f"The search index does not match entry {index}.")
 
 
 def _whose_turn_it_is() -> tuple[int, int]:
     ((size,),) = rows("SELECT size FROM audit_tree")
-    # A power of two: when the log grows beyond it, the nights of an entry are every other one of those that
-    # it had. With any other number a log that grows each night may lead the nights around an entry.
-    turns = 1 << max(-(-size // WORDS_DRAWN_AGAIN) - 1, 0).bit_length()
-    first = timezone.now().toordinal() % turns * WORDS_DRAWN_AGAIN
+    # Use a power of two: when it doubles, an entry keeps every second one of its scheduled nights.
+    # With other numbers, a log that grows daily could skip an entry forever.
+    cycle_days = 1 << max(-(-size // WORDS_DRAWN_AGAIN) - 1, 0).bit_length()
+    first = timezone.now().toordinal() % cycle_days * WORDS_DRAWN_AGAIN
     return first, first + WORDS_DRAWN_AGAIN
 
 
-def check_order(complaints: Complaints) -> None:
-    """No event of a stream is older than the one before it, and none has its place before that one."""
+def check_order(problems: Complaints) -> None:
+    """Check that each stream's events are in order, both by time and in the tree."""
     for stream, before, number, is_older, is_placed_before in rows(_BACKWARDS):
         if is_older:
-            complaints.add(
+            problems.add(
                 "backwards",
-                f"{stream} #{number} says an earlier time than the event before it: the database's clock "
-                "was set back.",
+                f"{stream} #{number} has an earlier timestamp than the previous event. The "
+                "database clock was set back.",
             )
         if is_placed_before:
-            complaints.add("order", f"{stream} #{before} stands behind #{number} in the tree.")
+            problems.add("order", f"{stream} #{before} comes after #{number} in the tree.")
 
 
-def check_queue(complaints: Complaints) -> None:
-    """No event was kept away from the sequencer, and no number of a stream is missing."""
-    ((hidden, strangers),) = rows(_STRAY)
-    if hidden:
-        complaints.add("hidden", f"{hidden} events are neither sealed nor wait for it.")
-    if strangers:
-        complaints.add(
-            "strangers", f"{strangers} entries of the queue are no events, or are sealed already."
+def check_queue(problems: Complaints) -> None:
+    """Check that no event bypassed the sequencer and that no stream has gaps."""
+    ((unqueued, orphaned),) = rows(_STRAY)
+    if unqueued:
+        problems.add("hidden", f"{unqueued} events are neither sealed nor queued.")
+    if orphaned:
+        problems.add(
+            "strangers", f"{orphaned} queue items refer to missing or already sealed events."
         )
     streams = check_streams()
     if not streams.ok:
-        complaints.add("streams", streams.sentence)
+        problems.add("streams", streams.sentence)

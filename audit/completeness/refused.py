@@ -1,4 +1,4 @@
-"""Entries that the sequencer kept out of the tree: told until somebody says what came of it."""
+"""Report entries that the sequencer rejected until an operator has reviewed them."""
 
 from typing import Final
 
@@ -10,8 +10,8 @@ from audit.doctor.finding import value
 from audit.models import RefusedEntry
 from audit.sequencer.form import flaw_of
 
-# Whoever has the application's sign-in can write such an event too: it settles nothing that came later,
-# and one that says no number, or was refused itself, settles nothing at all.
+# Anyone with the application's database credentials can forge a review event. It therefore never
+# covers later entries, and is ignored if it has no number or was itself rejected.
 _SETTLED: Final = """
 SELECT coalesce(max(greatest(least((facts #>> '{data,up_to}')::numeric, id), 0))::bigint, 0)
 FROM audit_event
@@ -21,41 +21,45 @@ WHERE type = %s AND jsonb_typeof(facts #> '{data,up_to}') = 'number'
 
 
 def refused_entries() -> QuerySet[RefusedEntry]:
-    """Return those of which nobody has said yet what came of them, oldest first."""
-    settled = value(_SETTLED, str(AuditEvent.REFUSALS_SETTLED))
-    return RefusedEntry.objects.filter(pk__gt=settled).select_related("event").order_by("pk")
+    """Return the unreviewed rejected entries, oldest first."""
+    last_reviewed_id = value(_SETTLED, str(AuditEvent.REFUSALS_SETTLED))
+    return (
+        RefusedEntry.objects.filter(pk__gt=last_reviewed_id).select_related("event").order_by("pk")
+    )
 
 
-def in_words(refused: RefusedEntry) -> str:
-    """Say which entry was refused, and why."""
-    event = refused.event
+def in_words(rejection: RefusedEntry) -> str:
+    """Describe a rejected entry and the reason for its rejection."""
+    event = rejection.event
     return (
         f"Event {event.pk} ({event.stream} #{event.stream_seq}, recorded by {event.db_user} at "
-        f"{event.recorded_at:%Y-%m-%d %H:%M:%S} UTC) was kept out of the tree. {refused.reason}"
+        f"{event.recorded_at:%Y-%m-%d %H:%M:%S} UTC) was rejected by the sequencer. "
+        f"{rejection.reason}"
     )
 
 
 def refused_trouble() -> str:
-    """Return what the alarm says; empty if nothing was refused since somebody looked."""
-    found = refused_entries()
-    first = found.first()
+    """Return the alert message, or an empty string if there are no unreviewed entries."""
+    rejections = refused_entries()
+    first = rejections.first()
     if first is None:
         return ""
-    more = f" And {count} more." if (count := found.count() - 1) else ""
+    more = f" Other rejected entries: {count}." if (count := rejections.count() - 1) else ""
     return (
-        f"Somebody recorded past the portal. {in_words(first)}{more} Find out who holds the application's "
-        "sign-in to the database, then:  manage.py refused_entries --settle WHY"
+        "An event was written to the database without going through Gatehouse. "
+        f"{in_words(first)}{more} Find out who has the application's database credentials, then "
+        "run: manage.py refused_entries --settle REASON"
     )
 
 
-def check_refused(complaints: Complaints) -> None:
-    """What was kept out of the tree is what must be kept out, and somebody looked into it."""
-    for refused in refused_entries()[:100]:
-        complaints.add("refused", in_words(refused))
-    kept_out = RefusedEntry.objects.select_related("event").order_by("pk")
-    for refused in kept_out.iterator(chunk_size=500):
-        if flaw_of(bytes(refused.event.entry)) is None:
-            complaints.add(
-                "kept out",
-                f"Event {refused.pk} was kept out of the tree, and nothing is wrong with its entry.",
+def check_refused(problems: Complaints) -> None:
+    """Check that every rejected entry is really invalid and has been reviewed."""
+    for rejection in refused_entries()[:100]:
+        problems.add("refused", in_words(rejection))
+    rejections = RefusedEntry.objects.select_related("event").order_by("pk")
+    for rejection in rejections.iterator(chunk_size=500):
+        if flaw_of(bytes(rejection.event.entry)) is None:
+            problems.add(
+                "wrongly rejected",
+                f"Event {rejection.pk} was rejected by the sequencer although its entry is valid.",
             )

@@ -1,4 +1,4 @@
-"""What is known after a restore: that what runs is unconfirmed, and what came back into the log."""
+"""State after a database restore: the block on deployments and the recovered events."""
 
 from typing import Final
 
@@ -9,18 +9,18 @@ from audit.prepared import prepared
 WHY_NOTHING_BEGINS: Final = (
     "SELECT sentence FROM audit_alarm WHERE kind = 'restored' AND lifted_at IS NULL"
 )
-"""Finds why nothing is carried out since a restore: at most one sentence."""
+"""Selects the message of the open restore alert, which blocks deployments. Returns at most one row."""
 
 
 def why_nothing_begins() -> str:
-    """Return that sentence; empty when nothing holds it."""
-    return next((sentence for (sentence,) in prepared(WHY_NOTHING_BEGINS, {})), "")
+    """Return why deployments are blocked after a restore, or an empty string."""
+    return next((message for (message,) in prepared(WHY_NOTHING_BEGINS, {})), "")
 
 
 def what_came_back() -> EventQuerySet | None:
-    """Return the events that the newest recovery brought back, of which the tables know nothing.
+    """Return the events that the latest recovery imported, which other tables do not reflect.
 
-    None when a new log was opened instead: what the old one told is only in its files.
+    Returns None if a new log was opened instead, because the old events then exist only in files.
     """
     kinds = [AuditEvent.LOG_RECOVERED, AuditEvent.LOG_REOPENED]
     recovery = Event.objects.filter(type__in=kinds).order_by("-pk").first()

@@ -1,4 +1,4 @@
-"""What was signed: by the log, by its witnesses, by a time-stamp authority."""
+"""Verify checkpoint signatures, witness cosignatures and timestamps."""
 
 from collections.abc import Iterable, Sequence
 from typing import Final
@@ -15,81 +15,81 @@ from audit.tlog.policy_file import Policy
 CHUNK: Final = 1000
 
 
-def check_checkpoints(tree: Tree, keys: Sequence[VerifierKey], complaints: Complaints) -> None:
-    """Every checkpoint is signed by the log, says what its row says, and lies within the tree."""
+def check_checkpoints(tree: Tree, keys: Sequence[VerifierKey], problems: Complaints) -> None:
+    """Check that every checkpoint is validly signed, matches its row and fits in the tree."""
     for row in Checkpoint.objects.filter(origin=tree.origin).order_by("size").iterator(CHUNK):
         if row.size > tree.size:
-            complaints.add(
+            problems.add(
                 "ahead",
-                f"A checkpoint of {row.size} entries is signed, and the tree has {tree.size}.",
+                f"A signed checkpoint covers {row.size} entries, but the tree has only {tree.size}.",
             )
         try:
             signed, _, _ = open_checkpoint(row.note.encode(), keys)
         except TlogError as error:
-            complaints.add("signature", f"The checkpoint of {row.size} entries: {error}")
+            problems.add("signature", f"The checkpoint at size {row.size} is invalid: {error}")
             continue
         if signed != checkpoints.Checkpoint(row.origin, row.size, bytes(row.root)):
-            complaints.add(
-                "row", f"The checkpoint of {row.size} entries says something else than its row."
+            problems.add(
+                "row", f"The checkpoint at size {row.size} does not match its database row."
             )
 
 
-def check_cosignatures(tree: Tree, policy: Policy | None, complaints: Complaints) -> None:
-    """Every cosignature of a witness that the policy names holds, and a quorum is one."""
+def check_cosignatures(tree: Tree, policy: Policy | None, problems: Complaints) -> None:
+    """Check the cosignatures of the policy's witnesses and the latest quorum."""
     keys = policy.witness_keys if policy else []
     rows = Cosignature.objects.filter(checkpoint__origin=tree.origin).select_related("checkpoint")
     for row in rows.order_by("pk").iterator(CHUNK):
         try:
             _verified(row.checkpoint, [row], keys)
         except TlogError as error:
-            complaints.add(
+            problems.add(
                 "cosignature",
-                f"The cosignature of {row.name} on {row.checkpoint.size} entries: {error}",
+                f"The cosignature of {row.name} at size {row.checkpoint.size} is invalid: {error}",
             )
     if policy:
-        _check_quorums(tree, policy, complaints)
+        _check_quorums(tree, policy, problems)
 
 
-def _check_quorums(tree: Tree, policy: Policy, complaints: Complaints) -> None:
-    # Quorums of an earlier policy are not to be judged by this one: only the newest is asked for.
+def _check_quorums(tree: Tree, policy: Policy, problems: Complaints) -> None:
+    # Check only the latest quorum, because older ones may have been met under a different policy.
     newest = Quorum.objects.filter(checkpoint__origin=tree.origin).order_by("-checkpoint__size")
     for quorum in newest.select_related("checkpoint")[:1]:
         lines = quorum.checkpoint.cosignatures.all()
         try:
             verified = _verified(quorum.checkpoint, lines, policy.witness_keys)
         except TlogError:
-            continue  # told above
-        if not policy.is_satisfied_by([each.key for each in verified]):
-            complaints.add(
+            continue  # already reported by check_cosignatures()
+        if not policy.is_satisfied_by([signature.key for signature in verified]):
+            problems.add(
                 "quorum",
-                f"The checkpoint of {quorum.checkpoint.size} entries is called witnessed, and the "
-                "cosignatures on it are not those that the policy asks for.",
+                f"The checkpoint at size {quorum.checkpoint.size} is marked as witnessed, but its "
+                "cosignatures do not satisfy the witness policy.",
             )
 
 
 def _verified(
     checkpoint: Checkpoint, rows: Iterable[Cosignature], keys: Iterable[VerifierKey]
 ) -> list[Verified]:
-    """Return those by known keys.
+    """Verify and return the cosignatures made with known keys.
 
     Raises:
-        TlogError: a line is none, or does not hold.
+        TlogError: A signature is malformed or invalid.
     """
     text = Note.of(checkpoint.note.encode()).text
-    known = list(keys)
-    found = []
+    known_keys = list(keys)
+    verified = []
     for row in rows:
         signature = Signature.of_line(row.line.removesuffix("\n"))
-        found += [
+        verified += [
             Verified(key, key.verify(text, signature.payload))
-            for key in known
+            for key in known_keys
             if signature.is_by(key)
         ]
-    return found
+    return verified
 
 
-def check_anchors(tree: Tree, verifier: StampVerifier | None, complaints: Complaints) -> None:
-    """Every time stamp is over its checkpoint and made under a certificate that is believed."""
+def check_anchors(tree: Tree, verifier: StampVerifier | None, problems: Complaints) -> None:
+    """Check that every timestamp covers its checkpoint and chains to a trusted root."""
     if verifier is None:
         return
     rows = Anchor.objects.filter(checkpoint__origin=tree.origin).select_related("checkpoint")
@@ -98,4 +98,4 @@ def check_anchors(tree: Tree, verifier: StampVerifier | None, complaints: Compla
         try:
             verifier.verify(bytes(row.token), text.encode())
         except AnchorInvalid as error:
-            complaints.add("anchor", f"The time stamp on {row.checkpoint.size} entries: {error}")
+            problems.add("anchor", f"Timestamp at size {row.checkpoint.size}: {error}")

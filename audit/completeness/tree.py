@@ -1,4 +1,4 @@
-"""Recompute the tree from the entries, and compare it with everything that was said about it."""
+"""Recompute the Merkle tree from the entries and compare it with the signed and published roots."""
 
 import hashlib
 from collections.abc import Iterable
@@ -16,7 +16,7 @@ CHUNK: Final = 1000
 
 @dataclass
 class Recomputed:
-    """The tree that the entries make, and what was compared with it."""
+    """The recomputed tree and the number of signed roots that were compared with it."""
 
     size: int = 0
     root: bytes = EMPTY_ROOT
@@ -25,23 +25,23 @@ class Recomputed:
 
 
 class TreeCheck:
-    """Takes the leaves in their order."""
+    """Verifies leaves in order while recomputing the tree."""
 
     def __init__(
         self,
-        complaints: Complaints,
+        problems: Complaints,
         *,
         heads: dict[int, bytes] | None = None,
         files: PublishedFiles | None = None,
     ) -> None:
-        """Begin with the empty tree.
+        """Start with an empty tree.
 
         Args:
-            complaints: where to put what is wrong.
-            heads: roots that are known from elsewhere, by their sizes.
-            files: the published tiles, to be compared as well.
+            problems: Collects the errors.
+            heads: Externally known roots, by tree size.
+            files: Also compares the published tiles, if given.
         """
-        self._complaints = complaints
+        self._complaints = problems
         self._known = heads or {}
         self._files = files
         self._frontier = Frontier()
@@ -50,59 +50,60 @@ class TreeCheck:
         self._entries: list[bytes] = []
 
     def run(self, entries: Iterable[Sealed]) -> Recomputed:
-        """Check them all, and return the tree that they make."""
+        """Check all entries and return the recomputed tree."""
         expected = 0
-        for sealed in entries:
-            if sealed.idx != expected:
+        for leaf in entries:
+            if leaf.idx != expected:
                 self._complaints.add(
-                    "gap", f"The leaves {expected} to {sealed.idx - 1} are missing from the tree."
+                    "gap", f"Leaves {expected} to {leaf.idx - 1} are missing from the tree."
                 )
-            expected = sealed.idx + 1
-            self._take(sealed)
+            expected = leaf.idx + 1
+            self._take(leaf)
         self._flush()
         tree = self._frontier
         return Recomputed(tree.size, tree.root(), tree.hashes, self._heads)
 
-    def _take(self, sealed: Sealed) -> None:
-        entry = sealed.entry
+    def _take(self, leaf: Sealed) -> None:
+        entry = leaf.entry
         if entry is None:
-            self._complaints.add("missing", f"The event of leaf {sealed.idx} is gone.")
-        elif hashlib.sha256(b"\x00" + entry).digest() != sealed.leaf_hash:
-            self._complaints.add("changed", f"The entry of leaf {sealed.idx} was changed.")
-        elif sealed.event_hash != sealed.leaf_hash:
+            self._complaints.add("missing", f"The event for leaf {leaf.idx} is missing.")
+        elif hashlib.sha256(b"\x00" + entry).digest() != leaf.leaf_hash:
+            self._complaints.add("changed", f"The entry for leaf {leaf.idx} was modified.")
+        elif leaf.event_hash != leaf.leaf_hash:
             self._complaints.add(
-                "hash", f"The event of leaf {sealed.idx} says another leaf hash than the tree."
+                "hash", f"The hash of the event for leaf {leaf.idx} does not match the tree."
             )
-        elif sealed.agrees is False:
+        elif leaf.agrees is False:
             self._complaints.add(
                 "columns",
-                f"The columns beside the entry of leaf {sealed.idx} say something else than it does.",
+                f"The event columns for leaf {leaf.idx} do not match its entry.",
             )
-        elif flaw := flaw_of(entry):
+        elif error := flaw_of(entry):
             self._complaints.add(
-                "form", f"The entry of leaf {sealed.idx} should not be in the tree. {flaw}"
+                "form",
+                f"The entry for leaf {leaf.idx} is malformed and should have been rejected. {error}",
             )
-        self._leaves.append(sealed.leaf_hash)
+        self._leaves.append(leaf.leaf_hash)
         self._entries.append(entry or b"")
-        if sealed.head is not None or sealed.idx + 1 in self._known:
-            self._compare(sealed)
+        if leaf.head is not None or leaf.idx + 1 in self._known:
+            self._compare(leaf)
         elif len(self._leaves) >= CHUNK:
             self._flush()
 
-    def _compare(self, sealed: Sealed) -> None:
+    def _compare(self, leaf: Sealed) -> None:
         self._flush()
-        root, size = self._frontier.root(), sealed.idx + 1
-        if sealed.head is not None:
+        root, size = self._frontier.root(), leaf.idx + 1
+        if leaf.head is not None:
             self._heads += 1
-            if sealed.head != root:
+            if leaf.head != root:
                 self._complaints.add(
                     "signed root",
-                    f"The first {size} entries do not lead to the root that was signed.",
+                    f"The first {size} entries do not match the signed root hash.",
                 )
         if self._known.get(size, root) != root:
             self._complaints.add(
                 "published root",
-                f"The first {size} entries do not lead to the root that was published.",
+                f"The first {size} entries do not match the published root hash.",
             )
 
     def _flush(self) -> None:

@@ -1,4 +1,4 @@
-"""Verify the whole log: entries, tree, signatures, published files, and that nothing is missing."""
+"""Verify the entire log: entries, tree, signatures, published files and completeness."""
 
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -29,19 +29,19 @@ from audit.tlog.policy_file import Policy
 from audit.witness.trust import NoPolicy, log_directory, log_keys, witness_policy
 
 LONGEST: Final = "2h"
-"""That one statement may take: a long log takes longer than a page may."""
+"""Verifying a large log takes longer than the default statement timeout allows."""
 
 
 @dataclass
 class Verification:
-    """What a verification found.
+    """The result of a verification.
 
     Attributes:
-        origin: the log's name.
-        size: entries in the tree.
-        root: of the tree as recomputed.
-        checkpoints: signed roots that were compared with it.
-        findings: sentences about what is wrong.
+        origin: The log's name.
+        size: The number of entries in the tree.
+        root: The recomputed root hash.
+        checkpoints: The number of signed roots compared.
+        findings: Error messages.
     """
 
     started_at: datetime
@@ -53,13 +53,13 @@ class Verification:
 
     @property
     def ok(self) -> bool:
-        """Whether nothing is wrong."""
+        """Whether the verification passed."""
         return not self.findings
 
 
 @dataclass
 class _Trusted:
-    """What the signatures are verified with."""
+    """The keys and certificates used to verify signatures."""
 
     keys: list[VerifierKey] = field(default_factory=list)
     policy: Policy | None = None
@@ -67,41 +67,41 @@ class _Trusted:
 
 
 def verify_log(*, with_files: bool = True) -> Verification:
-    """Verify everything that is sealed now, in one snapshot and in bounded memory.
+    """Verify all sealed entries in one snapshot, using bounded memory.
 
     Args:
-        with_files: compare the published tiles and bundles too.
+        with_files: Also compare the published tiles and bundles.
 
     Raises:
-        RuntimeError: there is a transaction already.
-        DatabaseError: the database does not answer.
+        RuntimeError: A transaction is already open.
+        DatabaseError: The database is unavailable.
     """
     result = Verification(timezone.now())
-    complaints = Complaints()
-    # Read before the snapshot: what is published now must be in it.
+    problems = Complaints()
+    # Read the published checkpoint first, so that the snapshot is guaranteed to contain it.
     before = Tree.objects.get()
-    trusted = _trusted(before, complaints)
-    published = _published(before, trusted, complaints)
+    trusted = _trusted(before, problems)
+    published = _published(before, trusted, problems)
     with transaction.atomic(durable=True), connection.cursor() as cursor:
         cursor.execute("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY")
         cursor.execute(f"SET LOCAL statement_timeout = '{LONGEST}'")
         tree = Tree.objects.get()
         if published and published.origin != tree.origin:
-            published = None  # a new log was opened in between
-        recomputed = _check_tree(tree, published, complaints, with_files=with_files)
-        check_checkpoints(tree, trusted.keys, complaints)
-        check_cosignatures(tree, trusted.policy, complaints)
-        check_anchors(tree, trusted.stamps, complaints)
-        check_queue(complaints)
-        check_refused(complaints)
-        check_order(complaints)
-        check_search(complaints)
+            published = None  # a new log was opened in the meantime
+        recomputed = _check_tree(tree, published, problems, with_files=with_files)
+        check_checkpoints(tree, trusted.keys, problems)
+        check_cosignatures(tree, trusted.policy, problems)
+        check_anchors(tree, trusted.stamps, problems)
+        check_queue(problems)
+        check_refused(problems)
+        check_order(problems)
+        check_search(problems)
     result.origin, result.size, result.root = tree.origin, recomputed.size, recomputed.root
-    result.checkpoints, result.findings = recomputed.heads, complaints.sentences()
+    result.checkpoints, result.findings = recomputed.heads, problems.sentences()
     return result
 
 
-def _trusted(tree: Tree, complaints: Complaints) -> _Trusted:
+def _trusted(tree: Tree, problems: Complaints) -> _Trusted:
     trusted = _Trusted()
     try:
         trusted.keys = log_keys(tree)
@@ -109,12 +109,12 @@ def _trusted(tree: Tree, complaints: Complaints) -> _Trusted:
         if settings.TIMESTAMP_ROOTS_FILE:
             trusted.stamps = StampVerifier.of_file(Path(settings.TIMESTAMP_ROOTS_FILE))
     except (NoPolicy, TlogError, AnchorInvalid) as error:
-        complaints.add("settings", str(error))
+        problems.add("settings", str(error))
     return trusted
 
 
-def _published(tree: Tree, trusted: _Trusted, complaints: Complaints) -> Checkpoint | None:
-    """Return the published checkpoint, if there is one and it is signed by the log."""
+def _published(tree: Tree, trusted: _Trusted, problems: Complaints) -> Checkpoint | None:
+    """Return the published checkpoint if it exists and has a valid log signature."""
     try:
         raw = (log_directory(tree) / CHECKPOINT).read_bytes()
     except OSError:
@@ -122,50 +122,50 @@ def _published(tree: Tree, trusted: _Trusted, complaints: Complaints) -> Checkpo
     try:
         checkpoint, _, _ = open_checkpoint(raw, trusted.keys)
     except TlogError as error:
-        complaints.add("published checkpoint", f"The published checkpoint: {error}")
+        problems.add("published checkpoint", f"The published checkpoint is invalid: {error}")
         return None
     return checkpoint
 
 
 def _check_tree(
-    tree: Tree, published: Checkpoint | None, complaints: Complaints, *, with_files: bool
+    tree: Tree, published: Checkpoint | None, problems: Complaints, *, with_files: bool
 ) -> Recomputed:
     if published and published.size > tree.size:
-        complaints.add(
+        problems.add(
             "behind",
-            f"{published.size} entries are published, and the tree has {tree.size}: the database was "
-            "restored from an older state.",
+            f"{published.size} entries are published, but the tree has only {tree.size}. The "
+            "database was restored from an older backup.",
         )
         published = None
-    recomputed = _recompute(tree, published, complaints, with_files=with_files)
+    recomputed = _recompute(tree, published, problems, with_files=with_files)
     if recomputed.size != tree.size:
-        complaints.add(
+        problems.add(
             "size",
-            f"The tree says that it has {tree.size} leaves, and there are {recomputed.size}.",
+            f"The stored tree size is {tree.size}, but there are {recomputed.size} leaves.",
         )
     if recomputed.root != bytes(tree.root):
-        complaints.add("root", "The entries do not lead to the root that the tree says.")
-    elif recomputed.frontier != [bytes(each) for each in tree.frontier]:
-        complaints.add("frontier", "The frontier of the tree is not the one of its entries.")
+        problems.add("root", "The entries do not match the stored root hash.")
+    elif recomputed.frontier != [bytes(node) for node in tree.frontier]:
+        problems.add("frontier", "The entries do not match the stored tree frontier.")
     return recomputed
 
 
 def _recompute(
-    tree: Tree, published: Checkpoint | None, complaints: Complaints, *, with_files: bool
+    tree: Tree, published: Checkpoint | None, problems: Complaints, *, with_files: bool
 ) -> Recomputed:
     heads = {published.size: published.root} if published else {}
     files = None
     if published and with_files:
-        files = PublishedFiles(log_directory(tree), published.size, complaints)
+        files = PublishedFiles(log_directory(tree), published.size, problems)
     try:
         with transaction.atomic():
-            return TreeCheck(complaints, heads=heads, files=files).run(
+            return TreeCheck(problems, heads=heads, files=files).run(
                 with_progress(sealed_entries(), tree.size)
             )
     except psycopg.DataError as error:
-        complaints.add(
+        problems.add(
             "unreadable entry",
-            f"An entry cannot be read as what it should be: {error.diag.message_primary}.",
+            f"Cannot parse an entry: {error.diag.message_primary}.",
         )
-    # Once more without reading what is inside, so that the others are checked all the same.
-    return TreeCheck(complaints, heads=heads).run(sealed_entries(with_columns=False))
+    # Retry without parsing the entries, so that the remaining checks still run.
+    return TreeCheck(problems, heads=heads).run(sealed_entries(with_columns=False))

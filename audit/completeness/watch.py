@@ -1,4 +1,4 @@
-"""Look after the log every few minutes: is it sealed, signed, witnessed, verified, and alive."""
+"""Check every few minutes that the log is being written, sealed, signed, witnessed and verified."""
 
 from collections.abc import Callable, Iterator
 from datetime import datetime, timedelta
@@ -20,39 +20,42 @@ WITNESSED_WITHIN: Final = timedelta(minutes=30)
 VERIFIED_WITHIN: Final = timedelta(hours=36)
 HEARTBEAT_EVERY: Final = timedelta(hours=1)
 SILENT_AFTER: Final = 2 * HEARTBEAT_EVERY
-"""One heartbeat may be late; two are missing because nobody is there."""
+"""One heartbeat may be late. Two missed heartbeats indicate an outage."""
 
 
 def watch() -> None:
-    """Raise an alarm about each thing that is not as it should be, and lift those about what is again.
+    """Raise an alert for each failing check and resolve the alerts of passing checks.
 
     Raises:
-        DatabaseError: the database does not answer.
+        DatabaseError: The database is unavailable.
     """
     now = timezone.now()
     tree = Tree.objects.get()
-    # Looked at before anything is raised: an alarm is an event, and would end the silence it tells of.
-    troubles = {kind: examine(tree, now) for kind, examine in _EXAMINED.items()}
-    for kind, trouble in troubles.items():
-        if trouble:
-            raise_alarm(kind, trouble)
+    # Run all checks first: raising an alert records an event, which would hide missed heartbeats.
+    errors = {kind: check(tree, now) for kind, check in _EXAMINED.items()}
+    for kind, error in errors.items():
+        if error:
+            raise_alarm(kind, error)
         else:
-            lift_alarm(kind, "It is as it should be again.")
+            lift_alarm(kind, "The check passes again.")
 
 
 def _sealing(tree: Tree, now: datetime) -> str:
     halts = list(Halt.objects.order_by("pk").values_list("reason", flat=True))
     if halts:
-        return "Nothing is put into the tree any more: " + " ".join(halts)
+        return "The sequencer is halted: " + " ".join(halts)
     oldest = oldest_pending()
     if oldest and now - oldest > SEALED_WITHIN:
-        return f"An event of {oldest:%Y-%m-%d %H:%M:%S} UTC still waits to be sealed. Does the sequencer run?"
-    # By the oldest that waits: while events go on arriving, the tree's own time never gets old.
+        return (
+            f"An event from {oldest:%Y-%m-%d %H:%M:%S} UTC has not been sealed yet. Check that "
+            "the sequencer is running."
+        )
+    # Use the oldest unsigned entry, because the tree's timestamp stays recent while events arrive.
     unsigned = oldest_unsigned(tree.origin)
     if unsigned and now - unsigned > SIGNED_WITHIN:
         return (
-            f"The tree has {tree.size} entries, and only {signed_size(tree.origin)} are signed. Does the "
-            "signer run, and is there room on its disk?"
+            f"Only {signed_size(tree.origin)} of {tree.size} entries are signed. Check that the "
+            "signer is running and has free disk space."
         )
     return ""
 
@@ -64,8 +67,8 @@ def _refusals(_tree: Tree, _now: datetime) -> str:
 def _witnessing(tree: Tree, now: datetime) -> str:
     try:
         policy = witness_policy()
-    except NoPolicy as trouble:
-        return str(trouble)
+    except NoPolicy as error:
+        return str(error)
     if policy is None or not policy.witnesses:
         return ""
     witnessed = witnessed_size(tree.origin)
@@ -76,9 +79,9 @@ def _witnessing(tree: Tree, now: datetime) -> str:
     if first is None:
         return ""
     return (
-        f"Since {first.signed_at:%Y-%m-%d %H:%M} UTC no checkpoint has the cosignatures that the policy "
-        f"asks for: {witnessed} of {tree.size} entries are witnessed. Does the courier run, and do the "
-        "witnesses answer?"
+        f"No checkpoint has met the witness quorum since {first.signed_at:%Y-%m-%d %H:%M} UTC: "
+        f"{witnessed} of {tree.size} entries are witnessed. Check that the courier process is "
+        "running and the witnesses are reachable."
     )
 
 
@@ -86,13 +89,11 @@ def _silence(_tree: Tree, now: datetime) -> str:
     newest = Event.objects.order_by("-pk").values_list("recorded_at", flat=True).first()
     if newest is None or now - newest <= SILENT_AFTER:
         return ""
-    return (
-        f"Nothing was recorded since {newest:%Y-%m-%d %H:%M} UTC, not even the hourly sign of life."
-    )
+    return f"No events have been recorded since {newest:%Y-%m-%d %H:%M} UTC, including the hourly heartbeat."
 
 
 def verification_is_due() -> bool:
-    """Whether the log was never verified, or not for so long that the night was missed."""
+    """Return whether the log has never been verified or the nightly run was missed."""
     last = _last_verified()
     return last is None or timezone.now() - last > VERIFIED_WITHIN
 
@@ -105,12 +106,15 @@ def _last_verified() -> datetime | None:
 def _verifying(tree: Tree, now: datetime) -> str:
     last = _last_verified()
     if last is None:
-        # A new installation is not to be scolded before its first night.
+        # Give a new installation time for its first nightly run.
         signed = Checkpoint.objects.filter(origin=tree.origin).order_by("size")
         last = signed.values_list("signed_at", flat=True).first()
     if last is None or now - last <= VERIFIED_WITHIN:
         return ""
-    return f"The log was not verified since {last:%Y-%m-%d %H:%M} UTC. Do worker and beat run?"
+    return (
+        f"The log has not been verified since {last:%Y-%m-%d %H:%M} UTC. Check that the Celery "
+        "worker and beat are running."
+    )
 
 
 _EXAMINED: Final[dict[AlarmKind, Callable[[Tree, datetime], str]]] = {
@@ -123,7 +127,7 @@ _EXAMINED: Final[dict[AlarmKind, Callable[[Tree, datetime], str]]] = {
 
 
 def oldest_pending() -> datetime | None:
-    """Return since when the first event waits to be sealed; None when none waits."""
+    """Return the time of the oldest unsealed event, or None."""
     waiting = Pending.objects.order_by("event_id").values_list("event_id", flat=True).first()
     if waiting is None:
         return None
@@ -131,13 +135,13 @@ def oldest_pending() -> datetime | None:
 
 
 def oldest_unsigned(origin: str) -> datetime | None:
-    """Return since when the first entry of the tree waits to be signed; None when none waits."""
+    """Return the time of the oldest unsigned entry, or None."""
     first = Leaf.objects.filter(idx=signed_size(origin))
     return first.values_list("event__recorded_at", flat=True).first()
 
 
 def signed_size(origin: str) -> int:
-    """Return how many entries the newest checkpoint says."""
+    """Return the size of the latest checkpoint."""
     sizes = (
         Checkpoint.objects.filter(origin=origin).order_by("-size").values_list("size", flat=True)
     )
@@ -145,7 +149,7 @@ def signed_size(origin: str) -> int:
 
 
 class Silence(NamedTuple):
-    """A time in which nothing was recorded, not even a sign of life."""
+    """A period without any events, including heartbeats."""
 
     since: datetime
     until: datetime
@@ -160,7 +164,7 @@ SELECT before, recorded_at FROM (
 
 
 def silences(since: datetime, until: datetime) -> Iterator[Silence]:
-    """Yield the times in which the portal gave no sign of life: it was off, or events are missing."""
+    """Yield the periods without heartbeats, in which Gatehouse was down or events were lost."""
     with connection.cursor() as cursor:
         cursor.execute(_SILENCES, [since, until, SILENT_AFTER.total_seconds()])
         yield from map(Silence._make, cursor.fetchall())

@@ -1,4 +1,4 @@
-"""Whether the audit log is what it claims to be.
+"""Checks of the audit log's database protections, run by ``manage.py audit_doctor``.
 
-What this cannot see: a superuser of the database can undo every one of these protections and put it back.
+The checks cannot detect a database superuser who disables a protection and then restores it.
 """

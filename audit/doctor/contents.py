@@ -1,4 +1,4 @@
-"""What is in the log: numbers without gaps, a queue that fits, entries that are what was hashed."""
+"""Check the log's contents: sequence numbers, the queue and entry hashes."""
 
 import hashlib
 from collections.abc import Iterator
@@ -12,9 +12,9 @@ from audit.times import in_utc
 from common.canonical import canonical_event_bytes
 
 NEWEST = 1000
-"""How many entries are read back; the tree's own verification reads all of them."""
+"""The number of recent entries to check. Full verification checks all of them."""
 
-# One statement sees one state, also while others write.
+# A single query sees a consistent snapshot during concurrent writes.
 _GAPS = """
 SELECT coalesce(e.stream, s.stream), coalesce(e.events, 0), coalesce(e.newest, 0), coalesce(s.last_seq, 0)
 FROM (
@@ -35,64 +35,62 @@ SELECT (SELECT count(*) FROM audit_event), (SELECT count(*) FROM audit_pending),
 
 
 def check_streams() -> Finding:
-    """Every stream's events are numbered 1, 2, 3 … up to its counter."""
-    complaints = [
-        f"The stream {stream} has {events} events up to number {newest}, and its counter says {counter}."
+    """Check that each stream's events are numbered consecutively from 1 to its counter."""
+    problems = [
+        f"Stream {stream} has {events} events numbered up to {newest}, but its counter is {counter}."
         for stream, events, newest, counter in rows(_GAPS)
     ]
     streams = value("SELECT count(*) FROM audit_stream")
-    return judge(
-        "streams", complaints, good=f"The numbers of all {streams} streams are without a gap."
-    )
+    return judge("streams", problems, good=f"All {streams} streams are numbered without gaps.")
 
 
 def check_queue() -> Finding:
-    """Every event has its place in the tree or waits for it, and nothing else does."""
-    ((events, pending, leaves, refused, strangers, twice),) = rows(_QUEUE)
-    complaints = []
-    if strangers:
-        complaints.append(f"{strangers} entries of the queue are no events.")
-    if twice:
-        complaints.append(f"{twice} events in the queue have a leaf already.")
-    waiting = pending - strangers - twice
-    kept_out = f", {refused} were kept out of it," if refused else ""
-    if waiting + leaves + refused != events:
-        complaints.append(
-            f"There are {events} events, {leaves} leaves of the tree{kept_out} and {waiting} events in the "
-            "queue."
+    """Check that the tree, the queue and the rejected entries account for every event once."""
+    ((events, pending, leaves, rejected, orphaned, duplicates),) = rows(_QUEUE)
+    problems = []
+    if orphaned:
+        problems.append(f"{orphaned} queue items refer to missing events.")
+    if duplicates:
+        problems.append(f"{duplicates} queued events are already in the tree.")
+    waiting = pending - orphaned - duplicates
+    rejected_text = f", {rejected} rejected" if rejected else ""
+    if waiting + leaves + rejected != events:
+        problems.append(
+            f"The counts do not add up: {events} events, but {leaves} in the tree{rejected_text} "
+            f"and {waiting} queued."
         )
-    good = (
-        f"Of {events} events {leaves} are in the tree{kept_out} and {pending} wait for their place."
-    )
-    return judge("queue", complaints, good=good)
+    success_message = f"{events} events: {leaves} in the tree{rejected_text} and {pending} queued."
+    return judge("queue", problems, good=success_message)
 
 
 def check_entries() -> Finding:
-    """The newest entries hash to their leaf hash, and the columns beside them say the same."""
+    """Check that recent entries match their leaf hashes and columns."""
     newest = Event.objects.order_by("-pk")[:NEWEST]
-    complaints = [
-        f"Event {event.pk} ({event.stream}#{event.stream_seq}): {what}"
+    problems = [
+        f"Event {event.pk} ({event.stream}#{event.stream_seq}): {error}"
         for event in newest
-        for what in _wrong_in(event)
+        for error in _wrong_in(event)
     ]
-    good = f"The newest {len(newest)} entries are canonical, hash to their leaf hash and match their rows."
-    return judge("entries", complaints[:10], good=good)
+    success_message = (
+        f"The latest {len(newest)} entries are canonical and match their leaf hashes and rows."
+    )
+    return judge("entries", problems[:10], good=success_message)
 
 
 def _wrong_in(event: Event) -> Iterator[str]:
     entry = bytes(event.entry)
     if hashlib.sha256(b"\x00" + entry).digest() != bytes(event.leaf_hash):
-        yield "the entry does not hash to its leaf hash."
+        yield "the entry does not match its leaf hash."
     try:
-        said = orjson.loads(entry)
-        is_canonical = canonical_event_bytes(said) == entry
+        parsed = orjson.loads(entry)
+        is_canonical = canonical_event_bytes(parsed) == entry
     except (ValueError, TypeError) as error:
-        yield f"the entry is not what is written here: {error}."
+        yield f"the entry cannot be parsed: {error}."
         return
     if not is_canonical:
         yield "the entry is not canonical JSON."
-    if said != _as_in_the_row(event):
-        yield "the columns say something else than the entry."
+    if parsed != _as_in_the_row(event):
+        yield "the columns do not match the entry."
 
 
 def _as_in_the_row(event: Event) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""All checks, in the order in which they are told."""
+"""Run all doctor checks in report order."""
 
 from collections.abc import Callable, Sequence
 
@@ -42,8 +42,8 @@ CHECKS: Sequence[Callable[[], Finding]] = (
 
 
 def examine() -> list[Finding]:
-    """Return what every check found."""
+    """Run every check and return the results."""
     with transaction.atomic(), connection.cursor() as cursor:
-        # A long log takes longer than a page may.
+        # Checking a large log takes longer than the default statement timeout allows.
         cursor.execute("SET LOCAL statement_timeout = '10min'")
         return [check() for check in CHECKS]

@@ -1,7 +1,7 @@
-"""What the database must hold.
+"""The expected database roles, functions, triggers and privileges.
 
-Kept here and not read from the SQL files: whoever changes one must say so in the other, and a test holds
-them together.
+Deliberately not derived from the SQL files, so that a change must be made in both places. A test
+checks that they match.
 """
 
 OWNER, APP = "gatehouse_owner", "gatehouse_app"
@@ -25,7 +25,8 @@ FUNCTIONS = {
     "audit_words_of": "4ddf922e317207cea61995b79f130012bba68474e32744eb85b669b0472ed091",
 }
 
-# (table, trigger): its function. All of them fire in every mode of replication ("ENABLE ALWAYS").
+# Maps (table, trigger) to the function. All triggers fire in every replication mode (ENABLE
+# ALWAYS).
 TRIGGERS = {
     ("audit_event", "audit_event_is_composed_here"): "audit_compose_entry",
     ("audit_event", "audit_event_refuses_change"): "audit_refuse_change",
@@ -47,7 +48,8 @@ TRIGGERS = {
     ("audit_verificationrun", "audit_verificationrun_refuses_change"): "audit_refuse_change",
 }
 
-# Tables whose changes need an event in the same transaction: by name, since they belong to apps above.
+# Tables whose changes require an event in the same transaction. Listed by name because the audit
+# app cannot import their apps.
 WATCHED = (
     "audit_deadletter",
     "audit_destination",
@@ -77,7 +79,7 @@ WATCHED = (
     "secrets_secretbinding",
 )
 
-# What each role may do with the audit tables, and nothing more.
+# The exact privileges of each role on the audit tables.
 TABLES = (
     "audit_event",
     "audit_stream",
@@ -123,4 +125,4 @@ PRIVILEGES: dict[str, dict[str, set[str]]] = {
     },
 }
 COLUMNS_OF_AN_EVENT = {"stream", "body"}
-"""The columns of an event that the application writes; the trigger fills the others."""
+"""The event columns that the application writes. A trigger fills in the rest."""

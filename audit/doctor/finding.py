@@ -1,4 +1,4 @@
-"""What a check found."""
+"""Check results and query helpers."""
 
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
@@ -9,32 +9,32 @@ from django.db import connection
 
 @dataclass(frozen=True)
 class Finding:
-    """One check's result: a sentence either way."""
+    """The result and message of one check."""
 
     name: str
     ok: bool
     sentence: str
 
     def as_dict(self) -> dict[str, Any]:
-        """Return it for JSON."""
+        """Return a JSON-serializable dictionary."""
         return asdict(self)
 
 
-def judge(name: str, complaints: Sequence[str], *, good: str) -> Finding:
-    """Return a finding that is good without complaints, and says all of them otherwise."""
-    return Finding(name, not complaints, " ".join(complaints) if complaints else good)
+def judge(name: str, problems: Sequence[str], *, good: str) -> Finding:
+    """Build a result that passes if there are no problems and lists them otherwise."""
+    return Finding(name, not problems, " ".join(problems) if problems else good)
 
 
 def rows(
-    statement: LiteralString, *parameters: str | int | list[str] | list[int]
+    query: LiteralString, *parameters: str | int | list[str] | list[int]
 ) -> list[tuple[Any, ...]]:
-    """Return what the database answers."""
+    """Run a query and return all rows."""
     with connection.cursor() as cursor:
-        cursor.execute(statement, parameters or None)
-        found: list[tuple[Any, ...]] = cursor.fetchall()
-    return found
+        cursor.execute(query, parameters or None)
+        result: list[tuple[Any, ...]] = cursor.fetchall()
+    return result
 
 
-def value(statement: LiteralString, *parameters: str | int | list[str] | list[int]) -> Any:
-    """Return the one value that the database answers."""
-    return rows(statement, *parameters)[0][0]
+def value(query: LiteralString, *parameters: str | int | list[str] | list[int]) -> Any:
+    """Run a query and return its single value."""
+    return rows(query, *parameters)[0][0]

@@ -1,4 +1,4 @@
-"""What the database enforces by itself: triggers, their functions, and durable commits."""
+"""Check the database's own protections: triggers, trigger functions and durable commits."""
 
 import hashlib
 from collections.abc import Iterator
@@ -19,55 +19,56 @@ DISABLED = "D"
 
 
 def check_triggers() -> Finding:
-    """The triggers of the audit tables are there, call what they should, and fire always."""
-    found = {(table, name): rest for table, name, *rest in rows(_TRIGGERS)}
-    complaints = []
+    """Check that the audit triggers exist, call the expected functions and always fire."""
+    installed = {(table, name): rest for table, name, *rest in rows(_TRIGGERS)}
+    problems = []
     for (table, name), function in TRIGGERS.items():
-        called, enabled, _ = found.get((table, name), (None, None, None))
+        called, enabled, _ = installed.get((table, name), (None, None, None))
         if called is None:
-            complaints.append(f"The trigger {name} on {table} is missing.")
+            problems.append(f"The trigger {name} on {table} is missing.")
         elif called != function:
-            complaints.append(f"The trigger {name} on {table} calls {called}, not {function}.")
+            problems.append(f"The trigger {name} on {table} calls {called}, not {function}.")
         elif enabled != ALWAYS:
-            complaints.append(f"The trigger {name} on {table} is not enabled always.")
+            problems.append(f"The trigger {name} on {table} is not set to ENABLE ALWAYS.")
     return judge(
-        "triggers", complaints, good="The audit tables' triggers are there and fire always."
+        "triggers", problems, good="All audit triggers exist and are set to ENABLE ALWAYS."
     )
 
 
 def check_watched_tables() -> Finding:
-    """Every watched table asks for an event when the transaction commits."""
-    watching = {
+    """Check that every audited table requires an event at commit."""
+    triggers = {
         table: (enabled, at_commit)
         for table, _, function, enabled, at_commit in rows(_TRIGGERS)
         if function == "audit_require_event"
     }
-    complaints = []
+    problems = []
     for table in WATCHED:
-        enabled, at_commit = watching.get(table, (DISABLED, False))
+        enabled, at_commit = triggers.get(table, (DISABLED, False))
         if enabled == DISABLED or not at_commit:
-            complaints.append(
-                f"{table} can change without an event: its constraint trigger is missing or off."
+            problems.append(
+                f"{table} can be changed without an audit event because its constraint trigger is "
+                "missing or disabled."
             )
     return judge(
         "watched tables",
-        complaints,
-        good=f"A change of {', '.join(WATCHED)} without an event is refused at commit.",
+        problems,
+        good=f"Changes to {', '.join(WATCHED)} without an audit event are rejected at commit.",
     )
 
 
 def check_functions() -> Finding:
-    """The functions behind the triggers are the ones of this version."""
-    statement = "SELECT proname::text, prosrc FROM pg_proc WHERE proname = ANY(%s)"
-    found = dict(rows(statement, list(FUNCTIONS)))
-    complaints = []
+    """Check that the trigger functions match this version of Gatehouse."""
+    query = "SELECT proname::text, prosrc FROM pg_proc WHERE proname = ANY(%s)"
+    installed = dict(rows(query, list(FUNCTIONS)))
+    problems = []
     for name, expected in FUNCTIONS.items():
-        if name not in found:
-            complaints.append(f"The function {name} is missing.")
-        elif hash_of(found[name]) != expected:
-            complaints.append(f"The function {name} is not the one that this version brings.")
+        if name not in installed:
+            problems.append(f"The function {name} is missing.")
+        elif hash_of(installed[name]) != expected:
+            problems.append(f"The function {name} does not match this version of Gatehouse.")
     return judge(
-        "functions", complaints, good="The functions behind the triggers are this version's."
+        "functions", problems, good="The trigger functions match this version of Gatehouse."
     )
 
 
@@ -77,21 +78,25 @@ def hash_of(source: str) -> str:
 
 
 def check_durability() -> Finding:
-    """A commit that was acknowledged is on the disk."""
-    complaints = list(_settings_off())
-    good = "A commit is on the disk before it is acknowledged (fsync, full_page_writes, synchronous_commit)."
-    return judge("durability", complaints, good=good)
+    """Check that commits are written to disk before they are acknowledged."""
+    problems = list(_settings_off())
+    success_message = (
+        "Commits are written to disk before they are acknowledged (fsync, full_page_writes, "
+        "synchronous_commit)."
+    )
+    return judge("durability", problems, good=success_message)
 
 
 def _settings_off() -> Iterator[str]:
     for setting in ("fsync", "full_page_writes", "synchronous_commit"):
         if value("SELECT current_setting(%s)", setting) == "off":
-            yield f"{setting} is off: a crash may lose events that people were told of."
+            yield f"{setting} is off, so a crash can lose committed events."
     for (role,) in rows(_NOT_DURABLE, [APP, SEQUENCER, SIGNER]):
         yield f"synchronous_commit is off for the role {role}."
 
 
-# What a role gets when it signs in: its own setting here, its own everywhere, the database's, in this order.
+# Precedence at login: the role's setting for this database, the role's global setting, then the
+# database's setting.
 _NOT_DURABLE = """
 SELECT r.rolname::text FROM pg_roles r CROSS JOIN LATERAL (
     SELECT lower(split_part(option, '=', 2)) AS chosen

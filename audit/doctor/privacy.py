@@ -1,4 +1,4 @@
-"""Whether personal data is under keys that this portal opens, and gone where the log says so."""
+"""Check that subject keys can be decrypted and that erased keys are gone."""
 
 from audit.doctor.finding import Finding, judge, rows, value
 from audit.privacy.errors import WrongPrivacyKey
@@ -13,28 +13,34 @@ _KEYS = "SELECT subject, wrapped FROM audit_subjectkey WHERE wrapped IS NOT NULL
 
 
 def check_personal_data() -> Finding:
-    """PRIVACY_KEY opens every subject's key, and whoever the log says to be erased has none."""
-    complaints = [
-        f"The log says that {subject} was erased, and the key is there: a restore brought it back. "
-        "Workers erase it again; do they run?"
+    """Check that PRIVACY_KEY decrypts every subject key and that erased subjects have no key."""
+    problems = [
+        (
+            f"{subject} was erased, but a restore brought back the key. A worker will erase it "
+            "again. Check that the workers are running."
+        )
         for (subject,) in rows(_CAME_BACK)
     ]
-    closed, old = 0, 0
+    unreadable, outdated = 0, 0
     for subject, wrapped in rows(_KEYS):
         try:
             unwrap(subject, bytes(wrapped))
-            old += not is_current(bytes(wrapped))
+            outdated += not is_current(bytes(wrapped))
         except WrongPrivacyKey:
-            closed += 1
-    if closed:
-        complaints.append(
-            f"{closed} keys of subjects were wrapped with another PRIVACY_KEY: their names cannot be read. "
-            "Put the former secret behind the present one."
+            unreadable += 1
+    if unreadable:
+        problems.append(
+            f"{unreadable} subject keys were encrypted with a different PRIVACY_KEY, so their "
+            "data is unreadable. Add the previous secret after the current one."
         )
     keys = value("SELECT count(*) FROM audit_subjectkey WHERE wrapped IS NOT NULL")
-    more = f", {old} of them with a former secret (manage.py rewrap_subject_keys)" if old else ""
+    outdated_text = (
+        f", {outdated} of them with a previous secret (run manage.py rewrap_subject_keys)"
+        if outdated
+        else ""
+    )
     return judge(
         "personal data",
-        complaints,
-        good=f"PRIVACY_KEY opens the keys of all {keys} subjects{more}; who was erased has none.",
+        problems,
+        good=f"PRIVACY_KEY decrypts all {keys} subject keys{outdated_text}. Erased subjects have no key.",
     )

@@ -1,4 +1,4 @@
-"""Who may do what: roles and privileges."""
+"""Check database roles and privileges."""
 
 from collections.abc import Iterator
 
@@ -18,60 +18,69 @@ _POWERS = """
 SELECT rolname, rolsuper, rolcreaterole, rolcreatedb, rolreplication, rolbypassrls
 FROM pg_roles WHERE rolname = ANY(%s)
 """
-_NAMES_OF_POWERS = ("a superuser", "CREATEROLE", "CREATEDB", "REPLICATION", "BYPASSRLS")
+_NAMES_OF_POWERS = ("SUPERUSER", "CREATEROLE", "CREATEDB", "REPLICATION", "BYPASSRLS")
 _ALL_PRIVILEGES = ("SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER")
 
 
 def check_roles() -> Finding:
-    """The roles exist, without powers over the database."""
-    found = {row[0]: row[1:] for row in rows(_POWERS, list(ROLES))}
-    complaints = [
-        f"The role {name} does not exist; run audit/sql/roles.sql as a superuser."
+    """Check that the roles exist and have no administrative attributes."""
+    roles = {row[0]: row[1:] for row in rows(_POWERS, list(ROLES))}
+    problems = [
+        f"The role {name} does not exist. Run audit/sql/roles.sql as a superuser."
         for name in ROLES
-        if name not in found
+        if name not in roles
     ]
-    for name, powers in found.items():
-        granted = [word for word, has in zip(_NAMES_OF_POWERS, powers, strict=True) if has]
+    for name, attributes in roles.items():
+        granted = [
+            attribute for attribute, has in zip(_NAMES_OF_POWERS, attributes, strict=True) if has
+        ]
         if granted:
-            complaints.append(f"The role {name} is {', '.join(granted)}, and must not be.")
-    good = "The roles of owner, application, sequencer and signer exist without powers over the database."
-    return judge("roles", complaints, good=good)
+            problems.append(f"The role {name} must not have {', '.join(granted)}.")
+    success_message = (
+        "The owner, application, sequencer and signer roles exist and have no administrative "
+        "attributes."
+    )
+    return judge("roles", problems, good=success_message)
 
 
 def check_connection() -> Finding:
-    """The portal connects as somebody who can neither own nor bypass the audit tables."""
+    """Check that Gatehouse connects as a role that cannot bypass the audit protections."""
     user = value("SELECT session_user::text")
-    complaints = []
+    problems = []
     if value("SELECT rolsuper FROM pg_roles WHERE rolname = session_user"):
-        complaints.append(
-            f"The portal connects as {user}, a superuser, who can undo every protection. "
-            f"Let DATABASE_URL name {APP}."
+        problems.append(
+            f"Gatehouse connects as {user}, a superuser that can disable every protection. Use "
+            f"{APP} in DATABASE_URL."
         )
     elif rows(_MINE, list(TABLES)):
-        complaints.append(
-            f"The portal connects as {user}, to whom the audit tables belong, and who can switch their "
-            f"triggers off. Let DATABASE_URL name {APP}."
+        problems.append(
+            f"Gatehouse connects as {user}, which owns the audit tables and can disable their "
+            f"triggers. Use {APP} in DATABASE_URL."
         )
-    good = f"The portal connects as {user}, who is no superuser and does not own the audit tables."
-    return judge("connection", complaints, good=good)
+    success_message = (
+        f"Gatehouse connects as {user}, which is not a superuser and does not own the audit tables."
+    )
+    return judge("connection", problems, good=success_message)
 
 
 def check_writers() -> Finding:
-    """Entries are written in the names of the roles that are meant for it, never in a superuser's."""
-    complaints = [
-        f"{number} entries were written as {name}{', a superuser' if is_super else ''}, the newest on "
-        f"{newest:%Y-%m-%d %H:%M} UTC: find out who holds that sign-in."
+    """Check that only the application and owner roles wrote recent entries."""
+    problems = [
+        (
+            f"{number} entries were written by {name}{', a superuser' if is_super else ''}, most "
+            f"recently on {newest:%Y-%m-%d %H:%M} UTC. Find out who has that role's credentials."
+        )
         for name, is_super, number, newest in rows(_OTHER_WRITERS, RECENT_DAYS, [APP, OWNER])
     ]
     return judge(
         "writers",
-        complaints,
-        good=f"In the last {RECENT_DAYS} days entries were written as {APP} or {OWNER} only.",
+        problems,
+        good=f"Only {APP} or {OWNER} wrote entries in the last {RECENT_DAYS} days.",
     )
 
 
 RECENT_DAYS = 30
-"""What was found once is not told for ever: the entries themselves stay."""
+"""Entries are permanent, so without this limit one incident would be reported forever."""
 _OTHER_WRITERS = """
 SELECT e.db_user, coalesce(bool_or(r.rolsuper), false), count(*), max(e.recorded_at)
 FROM audit_event e LEFT JOIN pg_roles r ON r.rolname = e.db_user
@@ -81,18 +90,18 @@ GROUP BY e.db_user ORDER BY e.db_user
 
 
 def check_ownership() -> Finding:
-    """The audit tables and functions belong to the owner, and the other roles are not its members."""
-    complaints = [
-        f"{name} belongs to {owner}, not to {OWNER}."
+    """Check that the owner role owns all audit objects and that no other role is a member of it."""
+    problems = [
+        f"{name} is owned by {owner} instead of {OWNER}."
         for name, owner in rows(_OWNERS, list(TABLES))
         if owner != OWNER
     ]
-    complaints += [
-        f"{name} is a member of {OWNER}, and so can do what the owner can."
+    problems += [
+        f"{name} is a member of {OWNER} and has the owner's privileges."
         for (name,) in rows(_MEMBERS, [APP, SEQUENCER, SIGNER], OWNER)
     ]
     return judge(
-        "ownership", complaints, good=f"The audit tables and functions belong to {OWNER} only."
+        "ownership", problems, good=f"All audit tables and functions are owned by {OWNER}."
     )
 
 
@@ -113,45 +122,45 @@ WHERE m.rolname = ANY(%s) AND g.rolname = %s
 
 
 def check_privileges() -> Finding:
-    """Each role holds exactly what it needs, in its own name or through PUBLIC."""
-    complaints = []
+    """Check that each role has exactly the expected privileges, directly or through PUBLIC."""
+    problems = []
     for role in PRIVILEGES:
         if not rows("SELECT FROM pg_roles WHERE rolname = %s", role):
-            complaints.append(f"There is no role {role}.")
+            problems.append(f"There is no role {role}.")
             continue
-        complaints += _wrong_on_tables(role)
+        problems += _wrong_on_tables(role)
         if value("SELECT has_schema_privilege(%s, 'public', 'CREATE')", role):
-            complaints.append(f"{role} may create things in the schema public.")
-    if not any(f"no role {APP}" in each for each in complaints):
-        complaints += _wrong_on_columns()
-    good = (
-        f"{APP} may add events and read them; {SEQUENCER} adds leaves and {SIGNER} checkpoints; none may "
-        "change or remove any."
+            problems.append(f"{role} has the CREATE privilege on the public schema.")
+    if not any(f"no role {APP}" in problem for problem in problems):
+        problems += _wrong_on_columns()
+    success_message = (
+        f"{APP} can insert and read events, {SEQUENCER} inserts leaves and {SIGNER} inserts "
+        "checkpoints. No role can update or delete them."
     )
-    return judge("privileges", complaints, good=good)
+    return judge("privileges", problems, good=success_message)
 
 
 def _wrong_on_tables(role: str) -> Iterator[str]:
     for table in TABLES:
-        wanted = PRIVILEGES[role].get(table, set())
+        expected = PRIVILEGES[role].get(table, set())
         granted = {
             privilege
             for privilege in _ALL_PRIVILEGES
             if value("SELECT has_table_privilege(%s, %s::regclass, %s)", role, table, privilege)
         }
-        if more := granted - wanted:
-            yield f"{role} holds {', '.join(sorted(more))} on {table}, and must not."
-        if less := wanted - granted:
-            yield f"{role} lacks {', '.join(sorted(less))} on {table}."
+        if extra := granted - expected:
+            yield f"{role} must not have {', '.join(sorted(extra))} on {table}."
+        if missing := expected - granted:
+            yield f"{role} lacks {', '.join(sorted(missing))} on {table}."
 
 
 def _wrong_on_columns() -> Iterator[str]:
     writable = {name for (name,) in rows(_WRITABLE, APP)}
     if writable != COLUMNS_OF_AN_EVENT:
-        yield f"{APP} may write the columns {', '.join(sorted(writable))} of audit_event."
+        yield f"{APP} can insert into these columns of audit_event: {', '.join(sorted(writable))}."
     changeable = [name for (name,) in rows(_CHANGEABLE, APP)]
     if changeable:
-        yield f"{APP} may update columns of audit_event: {', '.join(changeable)}."
+        yield f"{APP} can update these columns of audit_event: {', '.join(changeable)}."
 
 
 _WRITABLE = """

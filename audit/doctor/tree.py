@@ -1,4 +1,4 @@
-"""Whether the tree is what its leaves make it, and what is signed lies within it."""
+"""Check the tree against its leaves and the latest checkpoint."""
 
 from collections.abc import Iterator
 
@@ -12,22 +12,22 @@ _LAST = "SELECT size, root FROM audit_checkpoint WHERE origin = %s ORDER BY size
 
 
 def check_tree() -> Finding:
-    """The leaves are dense, and their hashes are the events' and lead to the root."""
+    """Check that the leaves are contiguous and match their events and the root hash."""
     ((size, root, frontier),) = rows("SELECT size, root, frontier FROM audit_tree")
-    complaints = []
+    problems = []
     ((leaves, first, last),) = rows("SELECT count(*), min(idx), max(idx) FROM audit_leaf")
     if (leaves, first, last) != (size, 0 if size else None, size - 1 if size else None):
-        complaints.append(
-            f"The tree says that it has {size} leaves, and there are {leaves}, from {first} to {last}."
+        problems.append(
+            f"The stored tree size is {size}, but there are {leaves} leaves, numbered {first} to {last}."
         )
     if differing := value(_DIFFERING):
-        complaints.append(f"{differing} leaves have another hash than their event.")
+        problems.append(f"{differing} leaves do not match their event's hash.")
     computed = Frontier()
     computed.extend(_leaf_hashes())
-    if computed.root() != bytes(root) or computed.hashes != [bytes(each) for each in frontier]:
-        complaints.append("The leaves do not lead to the root that the tree says.")
+    if computed.root() != bytes(root) or computed.hashes != [bytes(node) for node in frontier]:
+        problems.append("The leaves do not match the stored root hash.")
     return judge(
-        "tree", complaints, good=f"The {size} leaves are dense and lead to the tree's root."
+        "tree", problems, good=f"The {size} leaves are contiguous and match the root hash."
     )
 
 
@@ -40,23 +40,23 @@ WHERE e.leaf_hash IS DISTINCT FROM l.leaf_hash
 def _leaf_hashes() -> Iterator[bytes]:
     with connection.chunked_cursor() as cursor:
         cursor.execute("SELECT leaf_hash FROM audit_leaf ORDER BY idx")
-        while found := cursor.fetchmany(_CHUNK):
-            for (leaf,) in found:
+        while chunk := cursor.fetchmany(_CHUNK):
+            for (leaf,) in chunk:
                 yield bytes(leaf)
 
 
 def check_sealing() -> Finding:
-    """Nothing keeps events from the tree, and no checkpoint is ahead of it."""
+    """Check that the sequencer is not halted and that no checkpoint is ahead of the tree."""
     ((origin, size, root),) = rows("SELECT origin, size, root FROM audit_tree")
-    complaints = [reason for (reason,) in rows("SELECT reason FROM audit_halt ORDER BY id")]
+    problems = [reason for (reason,) in rows("SELECT reason FROM audit_halt ORDER BY id")]
     signed = 0
     for signed_size, signed_root in rows(_LAST, origin):
         signed = signed_size
         if signed > size:
-            complaints.append(
-                f"A checkpoint of {signed} entries is signed, and the tree has {size}."
+            problems.append(
+                f"A signed checkpoint covers {signed} entries, but the tree has only {size}."
             )
         elif signed == size and bytes(signed_root) != bytes(root):
-            complaints.append(f"The signed root of {signed} entries is not the tree's.")
-    good = f"The checkpoint over {signed} of {size} entries is the newest."
-    return judge("sealing", complaints, good=good)
+            problems.append(f"The signed root hash at size {signed} does not match the tree.")
+    success_message = f"The latest checkpoint covers {signed} of {size} entries."
+    return judge("sealing", problems, good=success_message)

@@ -1,4 +1,4 @@
-"""Where checkpoints go besides witnesses: whoever keeps one can later show that a log was changed.
+"""External copies of checkpoints, which can later prove that the log was modified.
 
-Each of these is weaker than a witness, which refuses; they only remember. None of them holds up the log.
+Copies are weaker than witnesses because they cannot reject a checkpoint. They never block the log.
 """

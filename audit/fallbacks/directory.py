@@ -1,4 +1,4 @@
-"""A directory that only gains files: on a share that is snapshotted, or a file system that cannot forget."""
+"""Store checkpoints in an append-only directory, such as a snapshotted share or WORM file system."""
 
 import os
 from pathlib import Path
@@ -7,39 +7,39 @@ from audit.fallbacks.port import NotKept
 
 
 class AppendOnlyDirectory:
-    """Files are created, never replaced, and are on the disk when ``put`` returns."""
+    """A store that never replaces files and syncs them to disk before ``put`` returns."""
 
     def __init__(self, place: str) -> None:
-        """Use the directory ``place``, which somebody else must have made."""
+        """Use the directory ``place``, which must already exist."""
         self._root = Path(place)
 
     def put(self, name: str, content: bytes) -> None:
-        """Create the file; the same content again is nothing new.
+        """Create the file, or do nothing if it already has this content.
 
         Raises:
-            NotKept: it cannot be written, or another content is there.
+            NotKept: The file cannot be written or has different content.
         """
         file = self._root / name
         try:
             if not self._root.is_dir():
-                raise NotKept(f"The directory {self._root} for checkpoints is missing.")
+                raise NotKept(f"The checkpoint directory {self._root} does not exist.")
             file.parent.mkdir(parents=True, exist_ok=True)
             self._create(file, content)
         except OSError as error:
-            raise NotKept(f"{file} cannot be written: {error.strerror}.") from error
+            raise NotKept(f"Cannot write {file}: {error.strerror}.") from error
 
     def _create(self, file: Path, content: bytes) -> None:
-        unfinished = file.with_name(f".{file.name}.{os.getpid()}")
+        temp_file = file.with_name(f".{file.name}.{os.getpid()}")
         try:
-            with unfinished.open("wb") as stream:
+            with temp_file.open("wb") as stream:
                 stream.write(content)
                 stream.flush()
                 os.fsync(stream.fileno())
-            unfinished.chmod(0o444)
-            # Unlike a rename, a link never takes the place of what is there.
-            file.hardlink_to(unfinished)
+            temp_file.chmod(0o444)
+            # Unlike a rename, a hard link never replaces an existing file.
+            file.hardlink_to(temp_file)
         except FileExistsError:
             if file.read_bytes() != content:
-                raise NotKept(f"{file} holds another checkpoint of the same size.") from None
+                raise NotKept(f"{file} contains a different checkpoint of the same size.") from None
         finally:
-            unfinished.unlink(missing_ok=True)
+            temp_file.unlink(missing_ok=True)

@@ -1,4 +1,4 @@
-"""A Git repository: each checkpoint is a commit, which whoever pulls keeps."""
+"""Commit checkpoints to a Git repository, so that every clone has a copy."""
 
 import hashlib
 import os
@@ -12,16 +12,16 @@ SECONDS: Final = 60
 
 
 def commit_checkpoint(working_copy: Path, origin: str, size: int, note: bytes) -> bool:
-    """Commit the checkpoint, and push if the repository has a remote; return whether it was new.
+    """Commit a checkpoint, push if there is a remote, and return whether it was new.
 
     Args:
-        working_copy: of a repository that is ours to write to, with its remote and credentials set up.
-        origin: the log's name.
-        size: of the tree.
-        note: the signed checkpoint.
+        working_copy: A writable clone with its remote and credentials configured.
+        origin: The log's name.
+        size: The tree size.
+        note: The signed checkpoint.
 
     Raises:
-        NotKept: Git is missing or refuses; what it said.
+        NotKept: Git is not installed or a command failed.
     """
     name = hashlib.sha256(origin.encode()).hexdigest()[:16]
     file = working_copy / "checkpoints" / f"{name}.txt"
@@ -29,7 +29,7 @@ def commit_checkpoint(working_copy: Path, origin: str, size: int, note: bytes) -
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_bytes(note)
     except OSError as error:
-        raise NotKept(f"{file} cannot be written: {error.strerror}.") from error
+        raise NotKept(f"Cannot write {file}: {error.strerror}.") from error
     _git(working_copy, "add", "--", str(file.relative_to(working_copy)))
     is_new = bool(_git(working_copy, "diff", "--cached", "--name-only"))
     if is_new:
@@ -45,12 +45,12 @@ def _git(working_copy: Path, *arguments: str) -> str:
         "GIT_AUTHOR_EMAIL": "gatehouse@localhost",
         "GIT_COMMITTER_NAME": "Gatehouse",
         "GIT_COMMITTER_EMAIL": "gatehouse@localhost",
-        "GIT_TERMINAL_PROMPT": "0",  # nobody is there to be asked for a password
+        "GIT_TERMINAL_PROMPT": "0",  # never prompt for a password
     }
     command = ["git", "-C", str(working_copy), "-c", "core.hooksPath=/dev/null"]
     command += ["-c", "commit.gpgSign=false", *arguments]
     try:
-        done = subprocess.run(  # noqa: S603 -- fixed words, and paths that the operator set
+        result = subprocess.run(  # noqa: S603 -- fixed arguments and operator-configured paths
             command,
             env={**os.environ, **identity},
             capture_output=True,
@@ -60,6 +60,6 @@ def _git(working_copy: Path, *arguments: str) -> str:
         )
     except (OSError, subprocess.TimeoutExpired) as error:
         raise NotKept(f"git {arguments[0]}: {error}") from error
-    if done.returncode:
-        raise NotKept(f"git {arguments[0]} in {working_copy}: {done.stderr.strip()}")
-    return done.stdout.strip()
+    if result.returncode:
+        raise NotKept(f"git {arguments[0]} in {working_copy}: {result.stderr.strip()}")
+    return result.stdout.strip()

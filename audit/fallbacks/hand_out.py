@@ -1,4 +1,4 @@
-"""Give the newest checkpoint to every place that is set up."""
+"""Copy the latest checkpoint to every configured destination."""
 
 import hashlib
 import logging
@@ -22,63 +22,68 @@ from audit.witness.cosigning import newest_checkpoint
 
 log = logging.getLogger("gatehouse.fallbacks")
 
-# An alarm is an entry for ever. What Git and mail servers say may hold addresses of people.
+# Alerts are logged permanently, so use fixed messages: Git and SMTP errors can contain email
+# addresses.
 _TOLD: Final = {
-    "git": "The Git repository does not keep checkpoints. The worker's log says why.",
-    "mail": "No mail server takes checkpoints for those who keep them. The worker's log says why.",
+    "git": "Cannot store checkpoints in the Git repository. See the worker log for details.",
+    "mail": "Cannot send checkpoints by email. See the worker log for details.",
 }
 
 
 def hand_out() -> list[str]:
-    """Give it to the Git repository and the store; return what went wrong, one sentence for each.
+    """Copy the checkpoint to the Git repository and the store, and return any error messages.
 
-    A place that does not keep it is an alarm until it does, and keeps the others from nothing.
+    A failing destination raises an alert until it recovers and does not affect the others.
     """
     return _to_each(_BY_HAND)
 
 
 def mail_out() -> list[str]:
-    """Send it by mail; return what went wrong."""
+    """Email the checkpoint and return any error messages."""
     return _to_each(_BY_MAIL)
 
 
-def _to_each(places: Mapping[str, Callable[[Signed, bytes], None]]) -> list[str]:
+def _to_each(destinations: Mapping[str, Callable[[Signed, bytes], None]]) -> list[str]:
     signed = newest_checkpoint(Tree.objects.get())
     if signed is None:
         return []
-    note, troubles = bytes(note_of(signed)), []
-    for name, give in places.items():
+    note, errors = bytes(note_of(signed)), []
+    for name, send in destinations.items():
         try:
-            give(signed, note)
-        except NotKept as trouble:
-            log.warning("%s", trouble)
-            raise_alarm(AlarmKind.UNKEPT, _TOLD.get(name, str(trouble)), about=name)
-            troubles.append(str(trouble))
+            send(signed, note)
+        except NotKept as error:
+            log.warning("%s", error)
+            raise_alarm(AlarmKind.UNKEPT, _TOLD.get(name, str(error)), about=name)
+            errors.append(str(error))
         else:
-            lift_alarm(AlarmKind.UNKEPT, "Checkpoints are kept there again.", about=name)
-    return troubles
+            lift_alarm(
+                AlarmKind.UNKEPT,
+                "Checkpoints are being copied to this destination again.",
+                about=name,
+            )
+    return errors
 
 
 def _to_git(signed: Signed, note: bytes) -> None:
     if settings.CHECKPOINT_GIT_DIRECTORY:
-        place = Path(settings.CHECKPOINT_GIT_DIRECTORY)
-        commit_checkpoint(place, signed.origin, signed.size, note)
+        directory = Path(settings.CHECKPOINT_GIT_DIRECTORY)
+        commit_checkpoint(directory, signed.origin, signed.size, note)
 
 
 def _to_store(signed: Signed, _note: bytes) -> None:
     if settings.CHECKPOINT_STORE_PLACE:
         log_name = hashlib.sha256(signed.origin.encode()).hexdigest()[:16]
-        # As it was signed, without cosignatures, which may still be added: the same name, the same bytes.
+        # Omit cosignatures, which can be added later, so that a name always maps to the same bytes.
         _store().put(f"{log_name}/{signed.size:020d}", signed.note.encode())
 
 
 def _store() -> AppendOnlyStore:
-    """Return the store; its module is loaded only here, with the client library that it may need."""
+    """Return the configured store. It is imported lazily because it may need a client library."""
     try:
-        made: type[AppendOnlyStore] = import_string(settings.CHECKPOINT_STORE)
+        store_class: type[AppendOnlyStore] = import_string(settings.CHECKPOINT_STORE)
     except ImportError as error:
-        raise NotKept(f"CHECKPOINT_STORE names no store: {error}.") from error
-    return made(settings.CHECKPOINT_STORE_PLACE)
+        raise NotKept(f"Cannot import CHECKPOINT_STORE: {error}.") from error
+    return store_class(settings.CHECKPOINT_STORE_PLACE)
 
 
 def _by_mail(signed: Signed, note: bytes) -> None:

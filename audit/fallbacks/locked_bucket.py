@@ -1,7 +1,7 @@
-"""A bucket with object lock, at any store that speaks S3: AWS, MinIO, Ceph and others.
+"""Store checkpoints in an S3-compatible bucket with Object Lock (AWS, MinIO, Ceph and others).
 
-Until its retention is over nobody deletes or replaces what lies there; in the mode COMPLIANCE not even
-whoever owns the bucket. It is put with ``If-None-Match: *``, and read again before it counts as kept.
+Objects cannot be deleted or replaced until their retention ends, in COMPLIANCE mode not even by the
+bucket owner. Each object is written with ``If-None-Match: *`` and then read back.
 """
 
 import base64
@@ -27,32 +27,32 @@ COMPLIANCE: Final = "COMPLIANCE"
 GOVERNANCE: Final = "GOVERNANCE"
 _PLACE: Final = re.compile(r"s3://([a-z0-9][a-z0-9.-]{1,61}[a-z0-9])(?:/([A-Za-z0-9._/-]*))?")
 _IMPRECISION: Final = timedelta(seconds=1)
-"""A store gives the end of a retention back in whole seconds."""
+"""S3 returns retention dates in whole seconds."""
 _LONGEST_SAID: Final = 300
 
 
 @dataclass(frozen=True)
 class _StoredObject:
-    """An object as the bucket has it."""
-
     content: bytes
     mode: str
     until: datetime | None
 
 
 class LockedBucket:
-    """Objects are created and locked, never replaced, and were read back when ``put`` returns."""
+    """A store that locks each object, never replaces it, and reads it back before ``put`` returns."""
 
     def __init__(self, place: str) -> None:
-        """Use ``s3://bucket`` or ``s3://bucket/prefix``; settings.CHECKPOINT_S3_* say the rest.
+        """Use ``s3://bucket`` or ``s3://bucket/prefix`` with the CHECKPOINT_S3_* settings.
 
         Raises:
-            NotKept: the place or a setting makes no sense, or there are no credentials.
+            NotKept: The URL or a setting is invalid, or credentials are missing.
         """
-        found = _PLACE.fullmatch(place)
-        if found is None:
-            raise NotKept(f"CHECKPOINT_STORE_PLACE is s3://bucket/prefix, not {place!r}.")
-        self._bucket, prefix = found[1], (found[2] or "").strip("/")
+        match = _PLACE.fullmatch(place)
+        if match is None:
+            raise NotKept(
+                f"CHECKPOINT_STORE_PLACE must have the form s3://bucket/prefix, not {place!r}."
+            )
+        self._bucket, prefix = match[1], (match[2] or "").strip("/")
         self._prefix = f"{prefix}/" if prefix else ""
         self._mode = settings.CHECKPOINT_S3_LOCK_MODE
         self._retention = timedelta(days=settings.CHECKPOINT_S3_LOCK_DAYS)
@@ -68,11 +68,10 @@ class LockedBucket:
             )
 
     def put(self, name: str, content: bytes) -> None:
-        """Create and lock the object; the same content again is nothing new.
+        """Create and lock the object, or do nothing if it already has this content.
 
         Raises:
-            NotKept: the store cannot be reached or refuses, its bucket locks nothing, it holds another
-                content under the name, or what it holds is not locked.
+            NotKept: The request failed, Object Lock is off, or the object differs or is not locked.
         """
         key = f"{self._prefix}{name}"
         with self._errors_as_sentences():
@@ -87,50 +86,53 @@ class LockedBucket:
 
     def _ensure_locks(self) -> None:
         try:
-            said = self._client.get_object_lock_configuration(Bucket=self._bucket)
+            config = self._client.get_object_lock_configuration(Bucket=self._bucket)
         except ClientError as error:
             if _code(error) != "ObjectLockConfigurationNotFoundError":
                 raise
-            said = {}
-        if said.get("ObjectLockConfiguration", {}).get("ObjectLockEnabled") != "Enabled":
+            config = {}
+        if config.get("ObjectLockConfiguration", {}).get("ObjectLockEnabled") != "Enabled":
             raise NotKept(
-                f"{self._where} has no object lock, so what lies there can be replaced. Use a bucket that "
-                "was made with object lock."
+                f"{self._where} does not have Object Lock enabled, so checkpoints could be "
+                "replaced. Use a bucket created with Object Lock."
             )
 
     def _stored(self, key: str) -> _StoredObject | None:
         try:
-            got = self._client.get_object(Bucket=self._bucket, Key=key)
+            response = self._client.get_object(Bucket=self._bucket, Key=key)
         except ClientError as error:
             if _status(error) == HTTPStatus.NOT_FOUND and _code(error) != "NoSuchBucket":
                 return None
             raise
         return _StoredObject(
-            got["Body"].read(), got.get("ObjectLockMode", ""), got.get("ObjectLockRetainUntilDate")
+            response["Body"].read(),
+            response.get("ObjectLockMode", ""),
+            response.get("ObjectLockRetainUntilDate"),
         )
 
     def _create(self, key: str, content: bytes, until: datetime) -> None:
-        """Put the object unless one is there; whose it then is, reading it again will tell."""
+        """Create the object unless it exists. The caller reads it back to check the content."""
         digest = hashlib.sha256(content).digest()
         md5 = hashlib.md5(content, usedforsecurity=False).digest()
-        wanted = {
+        params = {
             "Bucket": self._bucket,
             "Key": key,
             "Body": content,
             "ContentType": "text/plain; charset=utf-8",
-            # Object lock wants one of the two; older stores know the second only.
+            # Object Lock requires a checksum, and older stores support only MD5.
             "ChecksumSHA256": base64.b64encode(digest).decode(),
             "ContentMD5": base64.b64encode(md5).decode(),
             "ObjectLockMode": self._mode,
             "ObjectLockRetainUntilDate": until,
         }
         try:
-            self._client.put_object(**wanted, IfNoneMatch="*")
+            self._client.put_object(**params, IfNoneMatch="*")
         except ClientError as error:
             status = _status(error)
             if status == HTTPStatus.NOT_IMPLEMENTED:
-                # This store knows no conditions. A locked version stays whatever is put after it.
-                self._client.put_object(**wanted)
+                # The store has no conditional writes. A locked version survives later writes
+                # anyway.
+                self._client.put_object(**params)
             elif status not in {HTTPStatus.PRECONDITION_FAILED, HTTPStatus.CONFLICT}:
                 raise
 
@@ -138,22 +140,23 @@ class LockedBucket:
         self, key: str, stored: _StoredObject | None, content: bytes, until: datetime
     ) -> None:
         if stored is None:
-            raise NotKept(f"{self._where} does not have {key} although it was just put there.")
+            raise NotKept(f"{self._where} does not contain {key} although the upload succeeded.")
         if stored.content != content:
-            raise NotKept(f"{self._where} holds another checkpoint of the same size, {key}.")
+            raise NotKept(f"{self._where} contains a different checkpoint of the same size: {key}.")
         if (
             stored.mode not in {self._mode, COMPLIANCE}
             or stored.until is None
             or stored.until < until - _IMPRECISION
         ):
             raise NotKept(
-                f"{self._where} has {key}, but does not say that it is locked in the mode {self._mode} until "
-                f"{until:%Y-%m-%d}. May the account read retentions (s3:GetObjectRetention)?"
+                f"{self._where} does not report {key} as locked in {self._mode} mode until "
+                f"{until:%Y-%m-%d}. Check that the account has the s3:GetObjectRetention "
+                "permission."
             )
 
     @contextmanager
     def _errors_as_sentences(self) -> Iterator[None]:
-        """Turn what the store or the way to it says into sentences."""
+        """Convert S3 and network errors to ``NotKept``."""
         try:
             yield
         except ClientError as error:
@@ -164,18 +167,18 @@ class LockedBucket:
             raise NotKept(f"{self._where}: {error}"[:_LONGEST_SAID]) from error
 
     def _refusal(self, error: ClientError) -> str:
-        code, said = _code(error), str(error.response.get("Error", {}).get("Message", ""))
-        meant = _MEANT.get(code, "answered")
-        return f"{self._where} {meant} ({_status(error)} {code}: {said[:_LONGEST_SAID]})."
+        code, message = _code(error), str(error.response.get("Error", {}).get("Message", ""))
+        explanation = _MEANT.get(code, "returned an error")
+        return f"{self._where} {explanation} ({_status(error)} {code}: {message[:_LONGEST_SAID]})."
 
 
 _MEANT: Final = {
     "NoSuchBucket": "does not exist",
-    "AccessDenied": "may not be used so by this account",
-    "InvalidAccessKeyId": "does not know the account in CHECKPOINT_S3_CREDENTIALS_FILE",
-    "SignatureDoesNotMatch": "does not believe the secret in CHECKPOINT_S3_CREDENTIALS_FILE",
-    "ExpiredToken": "says that the session in CHECKPOINT_S3_CREDENTIALS_FILE has ended",
-    "RequestTimeTooSkewed": "says that this machine's clock is off",
+    "AccessDenied": "denied access to this account",
+    "InvalidAccessKeyId": "does not recognize the access key in CHECKPOINT_S3_CREDENTIALS_FILE",
+    "SignatureDoesNotMatch": "rejected the secret key in CHECKPOINT_S3_CREDENTIALS_FILE",
+    "ExpiredToken": "reports that the session token in CHECKPOINT_S3_CREDENTIALS_FILE has expired",
+    "RequestTimeTooSkewed": "reports that this server's clock is out of sync",
 }
 
 

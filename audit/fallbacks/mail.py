@@ -1,4 +1,4 @@
-"""Checkpoints by mail: a mailbox that the operator of the log does not administer remembers them."""
+"""Email checkpoints to mailboxes that the log's operator does not control."""
 
 from collections.abc import Sequence
 from smtplib import SMTPException
@@ -11,19 +11,19 @@ from audit.tlog.checkpoints import Checkpoint
 _ABOUT = """\
 This is the newest signed checkpoint of the audit log {origin}: {size} entries.
 
-Keep this message. Whoever keeps it can later prove that the log was cut back, restored or
-rewritten: a checkpoint that is shown later must be consistent with this one.
+Keep this message. You can use it to prove that the log was later truncated, restored or
+rewritten: every later checkpoint must be consistent with this one.
 
-    gatehouse_verify.py --help   says how to compare.
+    gatehouse_verify.py --help   explains how to compare checkpoints.
 
 """
 
 
 def mail_checkpoint(to: Sequence[str], checkpoint: Checkpoint, note: bytes) -> None:
-    """Send the signed checkpoint as text and as an attachment.
+    """Send the signed checkpoint in the message body and as an attachment.
 
     Raises:
-        NotKept: no mail server took it.
+        NotKept: The email could not be sent.
     """
     message = EmailMessage(
         subject=f"Checkpoint of {checkpoint.origin}: {checkpoint.size} entries",
@@ -34,4 +34,4 @@ def mail_checkpoint(to: Sequence[str], checkpoint: Checkpoint, note: bytes) -> N
     try:
         message.send()
     except (SMTPException, OSError) as error:
-        raise NotKept(f"No mail server took the checkpoint: {error}") from error
+        raise NotKept(f"Cannot email the checkpoint: {error}") from error

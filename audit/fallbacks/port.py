@@ -1,32 +1,33 @@
-"""What a place that keeps checkpoints does."""
+"""The interface for checkpoint stores."""
 
 from typing import Protocol
 
 
 class NotKept(Exception):
-    """The checkpoint is not there; the message is a sentence."""
+    """A checkpoint could not be stored."""
 
 
 class AppendOnlyStore(Protocol):
-    """A place that keeps what it was given and lets nobody replace it, such as a bucket with object lock.
+    """A store whose contents cannot be replaced, such as a bucket with Object Lock.
 
-    ``settings.CHECKPOINT_STORE`` names a class that is made with ``settings.CHECKPOINT_STORE_PLACE``.
+    ``settings.CHECKPOINT_STORE`` names the class, which is instantiated with
+    ``settings.CHECKPOINT_STORE_PLACE``.
     """
 
     def __init__(self, place: str) -> None:
-        """Use that place.
+        """Use the given location.
 
         Raises:
-            NotKept: it cannot be used as it is set up.
+            NotKept: The configuration is invalid.
         """
 
     def put(self, name: str, content: bytes) -> None:
-        """Keep the content under the name; the same again is nothing new.
+        """Store the content under a name. Storing the same content again has no effect.
 
         Args:
-            name: path with ``/``, of letters, digits, hyphens, dots and underscores.
-            content: at most a few kilobytes.
+            name: A ``/``-separated path of letters, digits, hyphens, dots and underscores.
+            content: At most a few kilobytes.
 
         Raises:
-            NotKept: the place cannot be reached, or holds something else under the name.
+            NotKept: The store is unreachable or has different content under this name.
         """

@@ -1,8 +1,8 @@
-"""Requests to a store that speaks S3: made and signed by botocore, sent by ``audit.outgoing``.
+"""S3 client whose requests are signed by botocore and sent through ``audit.outgoing``.
 
-botocore knows how requests are signed, how errors are written and what is worth a second try. It would
-resolve the address itself, follow proxies from the environment and take credentials from wherever it
-finds some; here each request goes to an address that was checked, with the credentials of one file.
+botocore handles signing, error parsing and retries. On its own it would also resolve hosts, use
+proxies from the environment and search for credentials. This client connects only to validated
+addresses and reads credentials from one file.
 """
 
 import configparser
@@ -20,21 +20,21 @@ from audit.fallbacks.port import NotKept
 from audit.outgoing import OutgoingUnavailable, send
 
 TRIES: Final = 3
-"""How often one request is made before the store counts as away."""
+"""Attempts per request before the store is considered unavailable."""
 _SECTION: Final = "default"
 _KEY_ID: Final = "aws_access_key_id"
-_SECRET: Final = "aws_secret_access_key"  # noqa: S105 -- the name of a line in a file
+_SECRET: Final = "aws_secret_access_key"  # noqa: S105 -- a configuration key, not a secret
 _SESSION: Final = "aws_session_token"
 
 
 class StoreSilent(HTTPClientError):  # type: ignore[misc]  # botocore has no types
-    """There was no answer; botocore tries what is an ``HTTPClientError`` again."""
+    """The store did not respond. botocore retries any ``HTTPClientError``."""
 
     fmt = "{sentence}"
 
 
 class Credentials(NamedTuple):
-    """What the store knows us by."""
+    """S3 access credentials."""
 
     key_id: str
     secret: str
@@ -44,20 +44,20 @@ class Credentials(NamedTuple):
 def connect(
     *, endpoint: str, region: str, credentials: Credentials, ca_file: str = "", tries: int = TRIES
 ) -> Any:
-    """Return a client of botocore whose requests go through the guard for outgoing calls.
+    """Return a botocore client whose requests go through the SSRF guard.
 
     Args:
-        endpoint: ``https://host[:port]`` of the store; empty for AWS, which goes by region and bucket.
-        region: part of what is signed.
-        credentials: as ``credentials_from`` reads them.
-        ca_file: certificates (PEM) under which the store is believed; those of the system when empty.
-        tries: per request.
+        endpoint: The store's ``https://host[:port]``, or empty for AWS.
+        region: The region used in signatures.
+        credentials: The access credentials.
+        ca_file: A PEM file of trusted CAs, or empty for the default CAs.
+        max_attempts: Attempts per request.
 
     Raises:
-        botocore.exceptions.BotoCoreError: the endpoint or the region makes no sense.
+        botocore.exceptions.BotoCoreError: The endpoint or region is invalid.
     """
     session = botocore.session.Session()
-    # Nobody's own files on this machine decide how the log is kept.
+    # Ignore any AWS configuration files on this machine.
     for name in ("config_file", "credentials_file"):
         session.set_config_variable(name, os.devnull)
     client = session.create_client(
@@ -72,9 +72,10 @@ def connect(
             user_agent="Gatehouse",
             ignore_configured_endpoint_urls=True,
             retries={"mode": "standard", "total_max_attempts": tries},
-            # Stores other than AWS's rarely have a name for each bucket.
+            # Stores other than AWS rarely have a host name per bucket.
             s3={"addressing_style": "path" if endpoint else "auto"},
-            # We send and compare checksums ourselves; older stores refuse the newer ones.
+            # Gatehouse sends and compares its own checksums. Older stores reject the newer
+            # algorithms.
             request_checksum_calculation="when_required",
             response_checksum_validation="when_required",
         ),
@@ -88,16 +89,16 @@ def connect(
 
 
 def credentials_from(file: str) -> Credentials:
-    """Read the file in the form that AWS's tools use: ``[default]``, key id, secret, perhaps a session.
+    """Read the ``[default]`` profile of an AWS credentials file.
 
-    It is read for each checkpoint, so that new credentials need no restart.
+    The file is read for each checkpoint, so rotating credentials needs no restart.
 
     Raises:
-        NotKept: there is none, or it lacks something.
+        NotKept: The file is missing or incomplete.
     """
     if not file:
         raise NotKept(
-            "CHECKPOINT_S3_CREDENTIALS_FILE names no file, so the store would not know us."
+            "CHECKPOINT_S3_CREDENTIALS_FILE is not set. Set it to the path of an AWS credentials file."
         )
     parser = configparser.ConfigParser(interpolation=None, default_section="")
     try:
@@ -105,20 +106,20 @@ def credentials_from(file: str) -> Credentials:
         section = parser[_SECTION]
         return Credentials(section[_KEY_ID], section[_SECRET], section.get(_SESSION))
     except OSError as error:
-        raise NotKept(f"{file} cannot be read: {error.strerror}.") from error
+        raise NotKept(f"Cannot read {file}: {error.strerror}.") from error
     except (configparser.Error, KeyError, UnicodeError):
-        # What went wrong may quote the secret.
+        # Drop the original error, which may contain the secret.
         raise NotKept(
-            f"{file} holds no credentials: write [{_SECTION}], {_KEY_ID} = … and {_SECRET} = …, each on "
-            "a line of its own."
+            f"{file} contains no valid credentials. Add [{_SECTION}], {_KEY_ID} = … and {_SECRET} "
+            "= …, each on its own line."
         ) from None
 
 
 class _Raw(BytesIO):
-    """A body as botocore reads it."""
+    """A response body with the interface that botocore expects."""
 
     def stream(self, **_: Any) -> list[bytes]:
-        """Return all of it."""
+        """Return the whole body as one chunk."""
         return [self.read()]
 
 
@@ -130,7 +131,7 @@ def _carry(request: AWSPreparedRequest, ca_file: str) -> AWSResponse:
     body = request.body or b""
     content = body if isinstance(body, bytes) else body.read()
     try:
-        answer = send(request.method, request.url, content, headers, ca_file=ca_file)
+        response = send(request.method, request.url, content, headers, ca_file=ca_file)
     except OutgoingUnavailable as error:
         raise StoreSilent(sentence=error.sentence) from error
-    return AWSResponse(request.url, answer.status, answer.headers, _Raw(answer.content))
+    return AWSResponse(request.url, response.status, response.headers, _Raw(response.content))

@@ -1,1 +1,1 @@
-"""Personal data outside the entries: keys, disclosures, erasure, holds, retention (docs/privacy.md)."""
+"""Personal data in the audit log: encryption, erasure, legal holds and retention (docs/privacy.md)."""

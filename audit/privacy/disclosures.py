@@ -1,4 +1,4 @@
-"""The values behind the entries' commitments, as far as they were not erased."""
+"""Decrypt the private values behind entries' commitments, unless they were erased."""
 
 import base64
 from collections import defaultdict
@@ -22,34 +22,38 @@ WHERE k.wrapped IS NOT NULL AND k.subject IN (
     SELECT one FROM kept, jsonb_object_keys(sealed) owner, string_to_table(owner, ' ') one
 )
 """
-"""Disclosures and the keys that open them, of one moment: a key that is destroyed now opens nothing more."""
+"""Selects disclosures and their keys in one snapshot, so that a destroyed key is never used."""
 
 Disclosed = Mapping[str, Mapping[str, str]]
 
 
 def disclosed(event_ids: Collection[int]) -> dict[int, dict[str, str]]:
-    """Return, by event, the values that are still disclosed, by field; one query.
+    """Return the readable private values by event and field, in one query.
 
     Raises:
-        WrongPrivacyKey: the portal's secret does not open a key.
+        WrongPrivacyKey: PRIVACY_KEY cannot decrypt a subject key.
     """
-    opened = opened_rows(prepared(DISCLOSED, {"ids": list(event_ids)}))
+    decrypted = opened_rows(prepared(DISCLOSED, {"ids": list(event_ids)}))
     return {
-        event: {field: value for field, (_, value) in of.items()} for event, of in opened.items()
+        event: {field: value for field, (_, value) in fields.items()}
+        for event, fields in decrypted.items()
     }
 
 
 def opened_rows(rows: Iterable[Any]) -> dict[int, dict[str, tuple[str, str]]]:
-    """Return, by event and field, the salt (base64) and the value of what ``DISCLOSED`` answered."""
-    sealed: dict[int, dict[str, dict[str, str]]] = {}
+    """Decrypt ``DISCLOSURES_SQL`` rows into the Base64 salt and value, by event and field."""
+    encrypted: dict[int, dict[str, dict[str, str]]] = {}
     keys: dict[str, Key | None] = {}
     for event, text, subject, wrapped in rows:
         if event is None:
             keys[subject] = unwrap(subject, bytes(wrapped))
         else:
-            sealed[event] = orjson.loads(text)
-    opened: dict[int, dict[str, tuple[str, str]]] = defaultdict(dict)
-    for event, of_event in sealed.items():
-        for each in unseal(of_event, keys):
-            opened[event][each.field] = (base64.b64encode(each.salt).decode(), each.value)
-    return opened
+            encrypted[event] = orjson.loads(text)
+    decrypted: dict[int, dict[str, tuple[str, str]]] = defaultdict(dict)
+    for event, ciphertexts in encrypted.items():
+        for private in unseal(ciphertexts, keys):
+            decrypted[event][private.field] = (
+                base64.b64encode(private.salt).decode(),
+                private.value,
+            )
+    return decrypted

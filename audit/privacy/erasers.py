@@ -1,4 +1,4 @@
-"""What every app erases of a person beside the log: ``erase`` in its ``erasure.py``."""
+"""Load the ``erase`` function from each app's ``erasure.py``."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
@@ -10,11 +10,11 @@ from common.plugins import load_app_modules
 
 @dataclass
 class Erased:
-    """What an app has erased.
+    """The data that one app erased.
 
     Attributes:
-        counts: how much, by kind: words that people read, such as "comments".
-        taken: values of the log that went with it although they stood under somebody else's key.
+        counts: The number of erased items by human-readable label, such as "comments".
+        taken: Log values that were also removed although they used another subject's key.
     """
 
     counts: dict[str, int] = field(default_factory=dict)
@@ -22,12 +22,12 @@ class Erased:
 
 
 class Eraser(Protocol):
-    """Erases in the transaction of the erasure; sees the account as the erasers before it left it."""
+    """Runs in the erasure's transaction and sees the changes made by earlier erasers."""
 
     def __call__(self, person: Any) -> Erased:
-        """Erase what this app knows of the person."""
+        """Erase this app's data about the user."""
 
 
 def erasers() -> Sequence[Eraser]:
-    """Return the erasers, from the app that stands highest downwards: names are still known above."""
+    """Return the erasers in reverse app order, so that higher layers can still read names."""
     return [module.erase for module in reversed(load_app_modules("erasure"))]

@@ -1,19 +1,19 @@
-"""Why personal data cannot be read or written."""
+"""Errors raised when encrypting or decrypting personal data."""
 
 
 class WrongPrivacyKey(RuntimeError):
-    """The portal's PRIVACY_KEY is not the one under which a subject's key was wrapped.
+    """A subject key was encrypted with a different PRIVACY_KEY.
 
     Attributes:
-        code: stable word for machines.
-        sentence: for people.
+        code: A stable, machine-readable error code.
+        sentence: The human-readable message.
     """
 
     code = "wrong_privacy_key"
 
     def __init__(self) -> None:
         self.sentence = (
-            "The keys of names and free texts were wrapped with another PRIVACY_KEY than the portal was "
-            "started with. Start it with the former one; it may stand behind the new one in the same file."
+            "Personal data was encrypted with a different PRIVACY_KEY. Restart Gatehouse with "
+            "the previous key, which you can add after the new one in the same file."
         )
         super().__init__(self.sentence)

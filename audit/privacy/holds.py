@@ -1,4 +1,4 @@
-"""Legal holds: what they are on is neither erased nor pruned."""
+"""Legal holds, which block erasure and pruning."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -37,14 +37,14 @@ KEPT_EVENTS: Final = """
         )))
 )
 """
-"""A condition on an event ``e`` and its disclosure ``d``: it is held."""
+"""SQL condition that is true if event ``e`` with disclosure ``d`` is under a legal hold."""
 
 
 def keep_holds_as_they_are(*, alone: bool = False) -> None:
-    """Let nobody place or lift a hold until the transaction ends: what is not held stays so.
+    """Prevent legal holds from being placed or removed until the transaction ends.
 
     Args:
-        alone: wait for all others that keep them so, and let them wait.
+        exclusive: Also exclude other transactions that take this lock.
     """
     mode = "SHARE ROW EXCLUSIVE" if alone else "SHARE"
     with connection.cursor() as cursor:
@@ -52,23 +52,23 @@ def keep_holds_as_they_are(*, alone: bool = False) -> None:
 
 
 def holds_on(subject: str) -> list[LegalHold]:
-    """Return the holds that keep a person's data: on them, or on a project or request they had part in."""
+    """Return the legal holds on a user or on any project or change request that involves the user."""
     with connection.cursor() as cursor:
         cursor.execute(_TOUCHED, {"subject": subject})
-        found = [pk for (pk,) in cursor.fetchall()]
-    return list(LegalHold.objects.filter(pk__in=found).order_by("pk"))
+        hold_ids = [pk for (pk,) in cursor.fetchall()]
+    return list(LegalHold.objects.filter(pk__in=hold_ids).order_by("pk"))
 
 
 def sentence_of(holds: Sequence[LegalHold]) -> str:
-    """Say what stands in the way, and what would clear it."""
+    """Explain which legal holds block an erasure."""
     [first, *others] = holds
     more = f", and {len(others)} more" if others else ""
     return (
-        f"The data is under a legal hold since {first.placed_at:%d %B %Y}, on {first.what}{more}. "
-        "It can be erased when the hold is lifted."
+        f"The data has been under a legal hold since {first.placed_at:%d %B %Y}, on "
+        f"{first.what}{more}. Remove the hold before erasing the data."
     )
 
 
 def under_hold(kind: HoldKind) -> list[str]:
-    """Return what is held of a kind."""
+    """Return the identifiers of all objects of one kind that are under a legal hold."""
     return list(LegalHold.objects.filter(kind=kind, lifted_at=None).values_list("about", flat=True))

@@ -1,4 +1,4 @@
-"""What stands beside the entries so that it can be erased without them."""
+"""Models for subject keys, legal holds, erasure and retention."""
 
 from typing import Any
 
@@ -11,13 +11,13 @@ from audit.privacy.states import ErasureState
 
 
 class SubjectKey(models.Model):
-    """The key of one person's (or machine's) private values, wrapped; without it they are noise.
+    """The wrapped key that encrypts the private values of one user or service account.
 
-    A trigger keeps the row: a key is wrapped anew or destroyed, and never comes back.
+    A trigger protects the row: the key can be rewrapped or destroyed, but never restored.
     """
 
     subject = models.TextField(primary_key=True)
-    """The pseudonym."""
+    """The subject's pseudonym."""
     wrapped = models.BinaryField(null=True)
     made_at = models.DateTimeField(db_default=Now())
     destroyed_at = models.DateTimeField(null=True)
@@ -37,19 +37,19 @@ class SubjectKey(models.Model):
 
 
 class HoldKind(models.TextChoices):
-    """What a legal hold is on."""
+    """The type of object under a legal hold."""
 
-    SUBJECT = "subject", "Person"
+    SUBJECT = "subject", "User"
     PROJECT = "project", "Project"
     CHANGE_REQUEST = "change_request", "Change request"
 
 
 class LegalHold(models.Model):
-    """Nothing that it is on is erased or pruned while it is not lifted."""
+    """Blocks erasure and pruning of a user's, project's or change request's data until removed."""
 
     kind = models.CharField(max_length=20, choices=HoldKind)
     about = models.TextField()
-    """The pseudonym, the slug, or the number."""
+    """The user's pseudonym, project slug or change request number."""
     reason = models.TextField()
     placed_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     placed_at = models.DateTimeField(auto_now_add=True)
@@ -77,49 +77,47 @@ class LegalHold(models.Model):
 
     @property
     def what(self) -> str:
-        """What it is on, without a name."""
+        """A description of the held object, without personal data."""
         return {
-            HoldKind.SUBJECT: f"the person {self.about}",
+            HoldKind.SUBJECT: f"the user {self.about}",
             HoldKind.PROJECT: f"the project {self.about}",
             HoldKind.CHANGE_REQUEST: f"CR-{self.about}",
         }[HoldKind(self.kind)]
 
     @property
     def audit_stream(self) -> str:
-        """The stream of its events."""
         return f"legal-hold/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         return {"type": "legal-hold", "id": self.pk, "label": str(self)}
 
     @property
     def audit_project(self) -> str | None:
-        """The project that it is on, if it is on one."""
         return self.about if self.kind == HoldKind.PROJECT else None
 
 
 class ErasureBasis(models.TextChoices):
-    """Why personal data is erased: Article 17(1) of the GDPR."""
+    """The legal ground for an erasure under GDPR Article 17(1)."""
 
-    NOT_NEEDED = "not_needed", "No longer needed for what it was collected for"
-    WITHDRAWN = "withdrawn", "The person withdrew consent"
-    OBJECTED = "objected", "The person objected"
-    UNLAWFUL = "unlawful", "It was processed unlawfully"
-    OBLIGATION = "obligation", "A law demands it"
+    NOT_NEEDED = "not_needed", "No longer needed for its original purpose"
+    WITHDRAWN = "withdrawn", "Consent withdrawn"
+    OBJECTED = "objected", "Data subject objected"
+    UNLAWFUL = "unlawful", "Unlawful processing"
+    OBLIGATION = "obligation", "Legal obligation"
 
 
 class Erasure(models.Model):
-    """The erasure of one person's data: asked for by one, confirmed by another, carried out by a worker.
+    """A request to erase a user's data. A second user confirms it and a worker executes it.
 
     Attributes:
-        renewed: a restore brought back what had been erased; it is erased again, by the portal itself.
-        waits_for: why it was not carried out yet, as a sentence.
-        counts: what was erased, by kind.
-        listing: the commitments that nobody can open any more, gzipped JSON lines.
-        packs: the kept packs that named the person, and whose files are removed before the receipt.
-        receipt: the ZIP that says and proves it.
+        renewed: Gatehouse is repeating an erasure that a restore undid.
+        waits_for: A message explaining why the erasure is still pending.
+        counts: The number of erased items by kind.
+        listing: The erased commitments, as gzipped JSON Lines.
+        packs: Stored evidence packs that named the user. Their files are deleted before the
+            receipt.
+        receipt: The ZIP file that documents and proves the erasure.
     """
 
     account = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
@@ -168,31 +166,28 @@ class Erasure(models.Model):
 
     @property
     def file_name(self) -> str:
-        """The name under which the receipt is downloaded."""
+        """The receipt's download file name."""
         return f"gatehouse-erasure-{self.pk}.zip"
 
     @property
     def audit_stream(self) -> str:
-        """The stream of its events."""
         return f"erasure/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         return {"type": "erasure", "id": self.pk, "label": str(self)}
 
     @property
     def audit_project(self) -> None:
-        """An erasure belongs to no project."""
         return
 
 
 class RetentionPeriod(models.Model):
-    """How long a class of data is kept here, where it differs from ``retention.json``."""
+    """Overrides the default retention period in ``retention.json`` for one data class."""
 
     name = models.CharField(max_length=40, primary_key=True)
     days = models.PositiveIntegerField(null=True)
-    """None: without end."""
+    """None retains the data indefinitely."""
     changed_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     changed_at = models.DateTimeField(auto_now=True)
 
@@ -204,11 +199,11 @@ class RetentionPeriod(models.Model):
 
 
 class Pruning(models.Model):
-    """One run in which data of a class was removed because its time was over; its event says what.
+    """One run that deleted expired data of a retention class.
 
     Attributes:
-        before: what is older than this was removed.
-        counts: what it was, by kind.
+        before: Data older than this was deleted.
+        counts: The number of deleted items by kind.
     """
 
     name = models.CharField(max_length=40)

@@ -1,4 +1,4 @@
-"""Remove private values beside the log whose time is over; what is held stays."""
+"""Delete expired private values that are not under a legal hold."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -13,11 +13,11 @@ from audit.privacy.retention import RetentionClass
 
 @dataclass(frozen=True)
 class Pruned:
-    """What one batch removed.
+    """The result of one pruning batch.
 
     Attributes:
-        number: how many pieces; fewer than asked for when nothing is left.
-        facts: what the event says of them besides.
+        number: The number of deleted items. Below the limit when none remain.
+        facts: Additional data for the audit event.
     """
 
     number: int
@@ -40,14 +40,16 @@ WITH found AS MATERIALIZED (
     FROM gone RETURNING event_id
 )
 SELECT count(*), min(event_id), max(event_id) FROM gone
-"""  # noqa: S608 -- composed of constants; what varies is a parameter
+"""  # noqa: S608 -- built from constants only
 
 
-def prune_fields(kept: RetentionClass, before: datetime, most: int) -> Pruned:
-    """Remove private values of some fields; their commitments stay in the entries."""
+def prune_fields(retention_class: RetentionClass, before: datetime, limit: int) -> Pruned:
+    """Delete the private values of a retention class. Their commitments stay in the entries."""
     with connection.cursor() as cursor:
         cursor.execute("SET LOCAL statement_timeout = '10min'")
-        cursor.execute(_FIELDS, {"before": before, "fields": list(kept.fields), "most": most})
-        number, first, last = cursor.fetchone()
-    facts = {"fields": list(kept.fields), "first_event": first, "last_event": last}
-    return Pruned(number, facts if number else {})
+        cursor.execute(
+            _FIELDS, {"before": before, "fields": list(retention_class.fields), "most": limit}
+        )
+        count, first, last = cursor.fetchone()
+    facts = {"fields": list(retention_class.fields), "first_event": first, "last_event": last}
+    return Pruned(count, facts if count else {})

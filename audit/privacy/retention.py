@@ -1,6 +1,6 @@
-"""How long data is kept, by class: policy as data. ``retention.json`` holds where nobody changed it here.
+"""Retention periods by data class, with defaults in ``retention.json``.
 
-Entries, their leaves and the tree are in no class: they stay, and so do all proofs.
+Entries, leaves and the tree belong to no class. They are never deleted, so all proofs stay valid.
 """
 
 import json
@@ -17,15 +17,15 @@ _FILE: Final = Path(__file__).parent / "retention.json"
 
 @dataclass(frozen=True)
 class RetentionClass:
-    """One class of data.
+    """A class of data with one retention period.
 
     Attributes:
-        name: for addresses and events.
-        title: for people.
-        what: it is, in a sentence.
-        days: how long it is kept; None is without end.
-        fields: of private values, which it is about.
-        preset: the days that ``retention.json`` says.
+        name: The identifier used in URLs and events.
+        title: The display name.
+        what: A one-sentence description.
+        days: The retention period, or None for indefinite retention.
+        fields: The private value fields that the class covers.
+        preset: The default period in days.
     """
 
     name: str
@@ -37,26 +37,32 @@ class RetentionClass:
 
     @property
     def period(self) -> str:
-        """How long, in words."""
+        """The retention period as text."""
         return in_words(self.days)
 
 
 def in_words(days: int | None) -> str:
-    """Return a period for people."""
-    return "without end" if days is None else f"{days} days"
+    """Format a retention period for display."""
+    return "indefinite" if days is None else f"{days} days"
 
 
 @cache
 def preset_classes() -> Sequence[RetentionClass]:
-    """Return the classes as the file has them."""
-    listed = json.loads(_FILE.read_text(encoding="utf-8"))["classes"]
+    """Return the retention classes with their default periods."""
+    definitions = json.loads(_FILE.read_text(encoding="utf-8"))["classes"]
     return tuple(
-        RetentionClass(**each | {"fields": tuple(each.get("fields", ())), "preset": each["days"]})
-        for each in listed
+        RetentionClass(
+            **definition
+            | {"fields": tuple(definition.get("fields", ())), "preset": definition["days"]}
+        )
+        for definition in definitions
     )
 
 
 def retention_classes() -> list[RetentionClass]:
-    """Return the classes with the periods that hold now; one query."""
-    changed = {each.name: each.days for each in RetentionPeriod.objects.all()}
-    return [replace(each, days=changed.get(each.name, each.days)) for each in preset_classes()]
+    """Return the retention classes with their current periods, in one query."""
+    overrides = {period.name: period.days for period in RetentionPeriod.objects.all()}
+    return [
+        replace(default, days=overrides.get(default.name, default.days))
+        for default in preset_classes()
+    ]

@@ -1,4 +1,4 @@
-"""Wrap the subjects' keys with another secret, without touching what is sealed under them."""
+"""Re-encrypt subject keys with a new secret, leaving the data that they protect untouched."""
 
 from django.db import transaction
 
@@ -7,13 +7,13 @@ from audit.privacy.wrapping import is_current, unwrap, wrap
 
 
 def rewrap() -> int:
-    """Wrap with the first secret what another one wrapped; return how many keys that were.
+    """Rewrap outdated keys with the first secret and return their number.
 
     Raises:
-        WrongPrivacyKey: a key was wrapped with a secret that the portal does not have.
+        WrongPrivacyKey: A key was wrapped with a secret that is not configured.
     """
-    listed = SubjectKey.objects.filter(wrapped__isnull=False).order_by("pk")
-    return sum(_rewrap(subject) for subject in list(listed.values_list("pk", flat=True)))
+    keys = SubjectKey.objects.filter(wrapped__isnull=False).order_by("pk")
+    return sum(_rewrap(subject) for subject in list(keys.values_list("pk", flat=True)))
 
 
 @transaction.atomic
@@ -21,5 +21,5 @@ def _rewrap(subject: str) -> int:
     row = SubjectKey.objects.select_for_update().get(pk=subject)
     if row.wrapped is None or is_current(bytes(row.wrapped)):
         return 0
-    anew = wrap(subject, unwrap(subject, bytes(row.wrapped)))
-    return SubjectKey.objects.filter(pk=subject).update(wrapped=anew)
+    rewrapped = wrap(subject, unwrap(subject, bytes(row.wrapped)))
+    return SubjectKey.objects.filter(pk=subject).update(wrapped=rewrapped)

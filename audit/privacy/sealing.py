@@ -1,7 +1,8 @@
-"""Private values under their subjects' keys: ``{subjects: {field: base64(nonce || AES-256-GCM)}}``.
+"""Encrypt private values as ``{subjects: {field: base64(nonce || AES-256-GCM)}}``.
 
-What is sealed is ``salt[32] || value``; the subjects and the field are authenticated with it. A value that
-concerns several people is sealed under all their keys at once: who destroys one of them destroys it.
+The plaintext is ``salt[32] || value``, with the subjects and field as associated data. A value
+about several users is encrypted with a key derived from all their keys, so destroying any one
+erases it.
 """
 
 import base64
@@ -28,7 +29,7 @@ Keys = Mapping[str, Key | None]
 
 @dataclass(frozen=True, repr=False, slots=True)
 class Private:
-    """One value with its salt, and whom it concerns."""
+    """A private value with its salt and data subjects."""
 
     field: str
     salt: bytes
@@ -37,23 +38,23 @@ class Private:
 
 
 def seal(values: Sequence[Private], keys: Keys) -> Sealed:
-    """Return the values under their subjects' keys; what concerns an erased subject is left out."""
+    """Encrypt values with their subjects' keys, omitting those of erased subjects."""
     sealed: Sealed = {}
     nonces = secrets.token_bytes(_NONCE * len(values))
-    for number, each in enumerate(values):
-        owner = _BETWEEN.join(each.subjects)
+    for index, private in enumerate(values):
+        owner = _BETWEEN.join(private.subjects)
         key = _key_of(owner, keys)
         if key is None:
             continue
-        nonce = nonces[number * _NONCE : (number + 1) * _NONCE]
-        plain = each.salt + each.value.encode()
-        closed = key.cipher.encrypt(nonce, plain, _context(owner, each.field))
-        sealed.setdefault(owner, {})[each.field] = base64.b64encode(nonce + closed).decode()
+        nonce = nonces[index * _NONCE : (index + 1) * _NONCE]
+        plaintext = private.salt + private.value.encode()
+        ciphertext = key.cipher.encrypt(nonce, plaintext, _context(owner, private.field))
+        sealed.setdefault(owner, {})[private.field] = base64.b64encode(nonce + ciphertext).decode()
     return sealed
 
 
 def unseal(sealed: Mapping[str, Mapping[str, str]], keys: Keys) -> Iterator[Private]:
-    """Yield what can still be read."""
+    """Yield the values that can still be decrypted."""
     for owner, fields in sealed.items():
         key = _key_of(owner, keys)
         if key is None:
@@ -61,17 +62,17 @@ def unseal(sealed: Mapping[str, Mapping[str, str]], keys: Keys) -> Iterator[Priv
         for field, text in fields.items():
             try:
                 raw = base64.b64decode(text)
-                plain = key.cipher.decrypt(raw[:_NONCE], raw[_NONCE:], _context(owner, field))
+                plaintext = key.cipher.decrypt(raw[:_NONCE], raw[_NONCE:], _context(owner, field))
             except (InvalidTag, ValueError):
-                # Somebody moved or changed it, or wrote it past the portal. One page must not fail for
-                # it, and the value is lost.
+                # The ciphertext was moved, modified or inserted directly. The value is lost, but
+                # the page must still render.
                 log.exception("disclosure_is_not_what_was_sealed", subjects=owner, field=field)
                 continue
-            yield Private(field, plain[:SALT], plain[SALT:].decode(), subjects_of(owner))
+            yield Private(field, plaintext[:SALT], plaintext[SALT:].decode(), subjects_of(owner))
 
 
 def subjects_of(owner: str) -> tuple[str, ...]:
-    """Return whom the values under this name concern."""
+    """Split an owner string into its subjects' pseudonyms."""
     return tuple(owner.split(_BETWEEN))
 
 

@@ -1,11 +1,11 @@
-"""The life of an erasure.
+"""The state machine of an erasure.
 
 ```text
 requested ──confirm──→ confirmed ──erase──→ erased ──prove──→ proven
     └──────withdraw───────┴──→ withdrawn
 ```
 
-Whoever asks does not confirm. What was erased stays erased: there is no way back from there.
+The requester cannot confirm the erasure. A completed erasure cannot be undone.
 """
 
 from enum import StrEnum
@@ -14,17 +14,15 @@ from django.db.models import TextChoices
 
 
 class ErasureState(TextChoices):
-    """Where an erasure stands."""
-
-    REQUESTED = "requested", "Waits for a second person"
-    CONFIRMED = "confirmed", "Waits to be carried out"
-    ERASED = "erased", "Erased, the receipt follows"
+    REQUESTED = "requested", "Awaiting confirmation"
+    CONFIRMED = "confirmed", "Queued"
+    ERASED = "erased", "Erased, receipt pending"
     PROVEN = "proven", "Erased"
     WITHDRAWN = "withdrawn", "Withdrawn"
 
 
 class ErasureVerb(StrEnum):
-    """What happens to one."""
+    """The transitions between erasure states."""
 
     CONFIRM = "confirm"
     ERASE = "erase"
@@ -41,6 +39,6 @@ TRANSITIONS: dict[tuple[ErasureState, ErasureVerb], ErasureState] = {
 }
 
 
-def next_state(state: str, verb: ErasureVerb) -> ErasureState | None:
-    """Return where the verb leads; None when it is not the moment for it."""
-    return TRANSITIONS.get((ErasureState(state), verb))
+def next_state(state: str, transition: ErasureVerb) -> ErasureState | None:
+    """Return the state after a transition, or None if the transition is not allowed."""
+    return TRANSITIONS.get((ErasureState(state), transition))

@@ -1,8 +1,8 @@
-"""The keys under which private values are written: one per subject, made when it is first needed.
+"""Create and cache one encryption key per data subject.
 
-A process remembers a key for some minutes, so that an audited write costs no query more. What is written
-under a key that was destroyed meanwhile can be read by nobody, which is what erasure means. A key that was
-made by a transaction is remembered only once that has committed: rolled back, it was never there.
+Each process caches keys for a few minutes, so that recording an event needs no extra query. Data
+written with a key that was destroyed in the meantime is unreadable, as erasure requires. A new key
+is cached only after its transaction commits.
 """
 
 import time
@@ -15,7 +15,6 @@ from django.db import connection, transaction
 from audit.privacy.wrapping import Key, new_wrapped_key, unwrap
 
 REMEMBERED: Final = 300.0
-"""Seconds."""
 
 _MOST: Final = 10_000
 
@@ -40,23 +39,23 @@ _not_committed: set[str] = set()
 
 
 def keys_of(subjects: Collection[str]) -> Mapping[str, Key | None]:
-    """Return each subject's key; None where it was destroyed, and nothing more may be kept.
+    """Return each subject's key, or None for a destroyed key.
 
     Raises:
-        WrongPrivacyKey: the portal's secret does not open a key.
+        WrongPrivacyKey: PRIVACY_KEY cannot decrypt a key.
     """
     now = time.monotonic()
-    found: dict[str, Key | None] = {}
+    cached: dict[str, Key | None] = {}
     for subject in subjects:
-        until, key = _remembered.get(subject, (0.0, None))
-        if until > now:
-            found[subject] = key
-    missing = [subject for subject in subjects if subject not in found]
-    return found | _looked_up(missing) if missing else found
+        expires_at, key = _remembered.get(subject, (0.0, None))
+        if expires_at > now:
+            cached[subject] = key
+    missing = [subject for subject in subjects if subject not in cached]
+    return cached | _looked_up(missing) if missing else cached
 
 
 def forget(*subjects: str) -> None:
-    """Forget these keys in this process; all of them when none is named."""
+    """Evict the given subjects' keys from this process's cache, or all keys if none are given."""
     if not subjects:
         _remembered.clear()
         _not_committed.clear()
@@ -67,10 +66,10 @@ def forget(*subjects: str) -> None:
 def _looked_up(subjects: list[str]) -> dict[str, Key | None]:
     keys: dict[str, Key | None] = {}
     while missing := sorted(set(subjects) - keys.keys()):
-        offered = {subject: new_wrapped_key(subject)[1] for subject in missing}
+        new_keys = {subject: new_wrapped_key(subject)[1] for subject in missing}
         with connection.cursor() as cursor:
-            cursor.execute(_FIND_OR_MAKE, [list(offered), list(offered.values())])
-            # What another transaction made while this one looked is found by looking again.
+            cursor.execute(_FIND_OR_MAKE, [list(new_keys), list(new_keys.values())])
+            # A key created by a concurrent transaction is found on the next iteration.
             for subject, wrapped, is_new in cursor.fetchall():
                 keys[subject] = unwrap(subject, bytes(wrapped)) if wrapped is not None else None
                 _remember(subject, keys[subject], is_new=is_new)

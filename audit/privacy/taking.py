@@ -1,4 +1,4 @@
-"""Take private values away for good: their rows, and what can be said of them afterwards."""
+"""Permanently delete private values and list the affected commitments."""
 
 import gzip
 from collections.abc import Iterable, Iterator
@@ -8,7 +8,7 @@ import orjson
 from django.db import connection
 
 _AT_ONCE: Final = 20_000
-"""Events whose disclosures are looked through by one statement."""
+"""The number of events scanned per query."""
 
 _TAKE: Final = """
 WITH held AS (
@@ -49,7 +49,7 @@ FROM gone JOIN wanted w ON w.id = gone.event_id ORDER BY 1
 
 
 class Taken(NamedTuple):
-    """A commitment that nobody can open any more."""
+    """A commitment whose value was deleted."""
 
     event_id: int
     event: str
@@ -58,17 +58,19 @@ class Taken(NamedTuple):
 
 
 def take_all_of(subject: str) -> list[Taken]:
-    """Remove every value that concerns the subject, alone or with others; return what they stood behind."""
-    return [taken for to in _ranges() for taken in _rows(_TAKE, subject=subject, **to)]
+    """Delete every value about a subject, including shared ones, and return the commitments."""
+    return [
+        erased for id_range in _ranges() for erased in _rows(_TAKE, subject=subject, **id_range)
+    ]
 
 
 def take_field(stream: str, event_type: str, field: str) -> list[Taken]:
-    """Remove one value of some events of a stream, whosever it is."""
+    """Delete one field from a stream's events of one type, regardless of its subject."""
     return list(_rows(_TAKE_FIELD, stream=stream, type=event_type, field=field))
 
 
 def destroy_key(subject: str) -> None:
-    """Destroy the subject's key; if there never was one, there will be none."""
+    """Destroy the subject's key and prevent a new one from being created."""
     with connection.cursor() as cursor:
         cursor.execute(
             "INSERT INTO audit_subjectkey (subject, wrapped, destroyed_at) VALUES (%s, NULL, now()) "
@@ -79,22 +81,24 @@ def destroy_key(subject: str) -> None:
 
 
 def listing_of(taken: Iterable[Taken]) -> bytes:
-    """Return the lines of a receipt, one JSON document per commitment, in the order of the log."""
+    """Return the commitments as JSON Lines for a receipt, in log order."""
     lines = [
-        orjson.dumps({"event": each.event, "field": each.field, "commitment": each.commitment})
-        for each in sorted(set(taken))
+        orjson.dumps(
+            {"event": erased.event, "field": erased.field, "commitment": erased.commitment}
+        )
+        for erased in sorted(set(taken))
     ]
     return b"".join(line + b"\n" for line in lines)
 
 
 def packed(listing: bytes) -> bytes:
-    """Return the lines as they are kept."""
+    """Compress a listing for storage."""
     return gzip.compress(listing, mtime=0)
 
 
-def unpacked(kept: bytes) -> bytes:
-    """Return the lines of what is kept."""
-    return gzip.decompress(kept) if kept else b""
+def unpacked(compressed: bytes) -> bytes:
+    """Decompress a stored listing."""
+    return gzip.decompress(compressed) if compressed else b""
 
 
 def _ranges() -> Iterator[dict[str, int]]:
@@ -105,7 +109,7 @@ def _ranges() -> Iterator[dict[str, int]]:
         yield {"after": after, "to": after + _AT_ONCE}
 
 
-def _rows(statement: str, **parameters: str | int) -> Iterator[Taken]:
+def _rows(query: str, **parameters: str | int) -> Iterator[Taken]:
     with connection.cursor() as cursor:
-        cursor.execute(statement, parameters)
+        cursor.execute(query, parameters)
         yield from map(Taken._make, cursor.fetchall())

@@ -1,9 +1,10 @@
-"""The key that wraps the keys of all subjects: it comes from a secret file and is in no database.
+"""Wrap subject keys with a master secret that is never stored in the database.
 
-``settings.PRIVACY_KEY`` holds one secret or several, separated by white space: the first wraps, all of them
-unwrap, so that a new one can be put in front (``manage.py rewrap_subject_keys`` does the rest).
-A wrapped key is ``id[4] || nonce[12] || AES-256-GCM(subject key)``; the id says which secret wrapped it, and
-the subject is authenticated with it, so that one subject's key cannot be put in another's place.
+``settings.PRIVACY_KEY`` contains one or more secrets separated by whitespace. The first wraps and
+all of them unwrap. To rotate, prepend a new secret and run ``manage.py rewrap_subject_keys``.
+
+A wrapped key is ``id[4] || nonce[12] || AES-256-GCM(subject key)``. The ID identifies the secret.
+The subject is associated data, so keys cannot be swapped between subjects.
 """
 
 import hashlib
@@ -22,12 +23,10 @@ from django.core.exceptions import ImproperlyConfigured
 from audit.privacy.errors import WrongPrivacyKey
 
 KEY: Final = 32
-"""Bytes of a subject's key."""
 
 _ID: Final = 4
 _NONCE: Final = 12
 _SHORTEST: Final = 32
-"""Characters of a secret."""
 
 
 @dataclass(frozen=True, repr=False)
@@ -40,11 +39,11 @@ class _Wrapper:
 
 
 class Key:
-    """A subject's key. Its ``repr`` does not show it.
+    """A subject's key, hidden from ``repr``.
 
     Attributes:
-        raw: 32 bytes.
-        cipher: AES-256-GCM under it; to set it up takes longer than to use it.
+        raw: The 32 key bytes.
+        cipher: The AES-256-GCM cipher, cached because it is slow to set up.
     """
 
     __slots__ = ("cipher", "raw")
@@ -54,51 +53,51 @@ class Key:
         self.cipher = AESGCM(raw)
 
     def __repr__(self) -> str:
-        return "<key of a subject>"
+        return "<subject key>"
 
 
 def new_wrapped_key(subject: str) -> tuple[Key, bytes]:
-    """Return a new key for the subject, plain and wrapped."""
+    """Generate a subject key and return it both plain and wrapped."""
     key = Key(secrets.token_bytes(KEY))
     return key, wrap(subject, key)
 
 
 def wrap(subject: str, key: Key) -> bytes:
-    """Return the key as it may be kept in the database."""
+    """Encrypt a subject key for storage."""
     wrapper = _wrappers(settings.PRIVACY_KEY)[0]
     nonce = secrets.token_bytes(_NONCE)
     return wrapper.id + nonce + wrapper.cipher.encrypt(nonce, key.raw, subject.encode())
 
 
 def unwrap(subject: str, wrapped: bytes) -> Key:
-    """Return the subject's key.
+    """Decrypt a stored subject key.
 
     Raises:
-        WrongPrivacyKey: none of the portal's secrets opens it.
+        WrongPrivacyKey: No configured secret decrypts the key.
     """
     for wrapper in _wrappers(settings.PRIVACY_KEY):
         if wrapper.id == wrapped[:_ID]:
-            nonce, sealed = wrapped[_ID : _ID + _NONCE], wrapped[_ID + _NONCE :]
+            nonce, ciphertext = wrapped[_ID : _ID + _NONCE], wrapped[_ID + _NONCE :]
             try:
-                return Key(wrapper.cipher.decrypt(nonce, sealed, subject.encode()))
+                return Key(wrapper.cipher.decrypt(nonce, ciphertext, subject.encode()))
             except InvalidTag:
                 continue
     raise WrongPrivacyKey
 
 
 def is_current(wrapped: bytes) -> bool:
-    """Return whether the first secret wrapped it."""
+    """Return whether the key was wrapped with the first secret."""
     return wrapped[:_ID] == _wrappers(settings.PRIVACY_KEY)[0].id
 
 
 @cache
 def _wrappers(secret: str) -> tuple[_Wrapper, ...]:
-    given = secret.split()
-    if not given or any(len(each) < _SHORTEST for each in given):
+    values = secret.split()
+    if not values or any(len(value) < _SHORTEST for value in values):
         raise ImproperlyConfigured(
-            f"PRIVACY_KEY needs at least {_SHORTEST} characters that nobody can guess."
+            f"Each secret in PRIVACY_KEY must have at least {_SHORTEST} random characters."
         )
-    return tuple(_wrapper(each) for each in given)
+    return tuple(_wrapper(value) for value in values)
 
 
 def _wrapper(secret: str) -> _Wrapper:

@@ -1,1 +1,1 @@
-"""The log as static files, in the paths of tlog-tiles. Pure files: no Django, no database."""
+"""The log as static files in the tlog-tiles layout. Uses neither Django nor the database."""

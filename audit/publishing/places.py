@@ -1,7 +1,7 @@
-"""Where the files of the log lie.
+"""Paths of the published log files.
 
-``LOG_ROOT`` holds the first log, and ``LOG_ROOT/<n>`` the n-th one if a new one had to be opened after a
-restore, just as their names are ``<origin>`` and ``<origin>/<n>``.
+``LOG_ROOT`` contains the first log, named ``<origin>``. A log opened after a restore is in
+``LOG_ROOT/<n>`` and is named ``<origin>/<n>``.
 """
 
 from pathlib import Path
@@ -9,16 +9,16 @@ from typing import Final
 
 CHECKPOINT: Final = "checkpoint"
 KEYS: Final = "log.vkey"
-"""The public keys, one verifier key a line: those that sign now, then those that signed before."""
+"""One verifier key per line, current keys first."""
 KEY_HISTORY: Final = "log.keys.json"
-"""The same with the tree sizes from which and up to which each one signed."""
+"""The verifier keys with the range of tree sizes that each one signed."""
 
 
 def directory_of(log_root: Path, incarnation: int) -> Path:
-    """Return the prefix of the n-th log, counted from 1."""
+    """Return the directory of the nth log, counting from 1."""
     return log_root if incarnation == 1 else log_root / str(incarnation)
 
 
 def origin_of(name: str, incarnation: int) -> str:
-    """Return the n-th log's name, where the first one's is ``name``."""
+    """Return the name of the nth log, given the first log's name."""
     return name if incarnation == 1 else f"{name}/{incarnation}"

@@ -1,4 +1,4 @@
-"""Reading the published files of a log."""
+"""Read a log's published files."""
 
 from dataclasses import dataclass
 from pathlib import Path
@@ -10,31 +10,31 @@ from audit.tlog.tiles import WIDTH, Tile, TileNodes
 
 @dataclass(frozen=True)
 class LogFiles:
-    """The log that is published in a directory."""
+    """A log published in a directory."""
 
     directory: Path
 
     def checkpoint(self) -> bytes:
-        """Return the newest signed checkpoint.
+        """Return the latest signed checkpoint.
 
         Raises:
-            FileNotFoundError: nothing is published.
+            FileNotFoundError: Nothing is published.
         """
         return (self.directory / CHECKPOINT).read_bytes()
 
     def exact(self, tile: Tile) -> bytes:
-        """Return the very file of a tile.
+        """Return the contents of exactly this tile.
 
         Raises:
-            FileNotFoundError: there is none.
+            FileNotFoundError: The tile does not exist.
         """
         return (self.directory / tile.path).read_bytes()
 
     def read(self, tile: Tile) -> bytes:
-        """Return a tile that begins with this one: itself, or what it grew into.
+        """Return the tile, or a wider version that starts with it.
 
         Raises:
-            FileNotFoundError: there is none.
+            FileNotFoundError: No such tile exists.
         """
         for path in (tile.path, Tile(tile.level, tile.index).path):
             try:
@@ -42,26 +42,26 @@ class LogFiles:
             except (FileNotFoundError, NotADirectoryError):
                 continue
         partials = self.directory / f"{Tile(tile.level, tile.index).path}.p"
-        widths = (int(each.name) for each in partials.glob("[0-9]*"))
+        widths = (int(file.name) for file in partials.glob("[0-9]*"))
         wider = min((width for width in widths if tile.width <= width < WIDTH), default=None)
         if wider is None:
             raise FileNotFoundError(f"{tile.path} is not published.")
         return (partials / str(wider)).read_bytes()
 
     def inclusion_path(self, index: int, size: int) -> list[bytes]:
-        """Return the hashes from a leaf to the root of the tree of that size.
+        """Return the inclusion proof for a leaf in the tree of the given size.
 
         Raises:
-            ValueError: there is no such leaf.
-            OSError: a tile is not published.
+            ValueError: The leaf does not exist.
+            OSError: A tile is not published.
         """
         return inclusion_path(index, size, TileNodes(size, self.read))
 
     def consistency_path(self, old: int, new: int) -> list[bytes]:
-        """Return the hashes that lead from one tree to a larger one.
+        """Return the consistency proof between two tree sizes.
 
         Raises:
-            ValueError: the sizes are not ``0 < old <= new``.
-            OSError: a tile is not published.
+            ValueError: The sizes are not ``0 < old <= new``.
+            OSError: A tile is not published.
         """
         return consistency_path(old, new, TileNodes(new, self.read))

@@ -1,4 +1,4 @@
-"""Writing files so that whoever reads, at any time and after any crash, sees the old or the new one whole."""
+"""Atomic file writes: readers see the complete old or new file, even after a crash."""
 
 import contextlib
 import os
@@ -13,18 +13,18 @@ _STAGED: Final = ".staged"
 
 
 def write_whole(path: Path, data: bytes, *, mode: int = 0o644) -> None:
-    """Replace a file by a new one that is on the disk before it has the name.
+    """Replace a file atomically and durably.
 
     Raises:
-        OSError: it could not; the old one is as it was.
+        OSError: The write failed. The old file is unchanged.
     """
-    unfinished = path.with_name(f".{path.name}.unfinished")
+    temp_file = path.with_name(f".{path.name}.unfinished")
     try:
-        _write(unfinished, data, mode)
-        unfinished.replace(path)
+        _write(temp_file, data, mode)
+        temp_file.replace(path)
     except OSError:
         with contextlib.suppress(OSError):
-            unfinished.unlink()
+            temp_file.unlink()
         raise
     _sync_directory(path.parent)
 
@@ -48,10 +48,10 @@ def _sync_directory(path: Path) -> None:
 
 
 class Staging:
-    """Tiles that are written aside until it is known whether they shall be published."""
+    """A staging area for tiles that are not yet ready to be published."""
 
     def __init__(self, directory: Path) -> None:
-        """Stage files for a log's directory. What an interrupted one left behind goes."""
+        """Create the staging directory, removing any leftovers from an interrupted run."""
         self._directory = directory
         self._aside = directory / _STAGED
         self._tiles: list[Tile] = []
@@ -59,47 +59,47 @@ class Staging:
         self._aside.mkdir(parents=True)
 
     def add(self, tile: Tile, data: bytes) -> None:
-        """Write a tile aside.
+        """Stage a tile.
 
         Raises:
-            OSError: the disk is full, or broken.
+            OSError: The tile cannot be written.
         """
         _write(self._aside / str(len(self._tiles)), data, 0o644)
         self._tiles.append(tile)
 
     def publish(self) -> None:
-        """Give every file its place, and then make the places durable.
+        """Move all staged tiles into place and sync their directories.
 
         Raises:
-            OSError: some may have their place and others not; the same tiles may be published again.
+            OSError: Only some tiles may have been moved. Publishing them again is safe.
         """
         touched: set[Path] = set()
         for number, tile in enumerate(self._tiles):
-            place = self._directory / tile.path
-            touched |= _make_directories(place.parent)
-            (self._aside / str(number)).replace(place)
+            target = self._directory / tile.path
+            touched |= _make_directories(target.parent)
+            (self._aside / str(number)).replace(target)
         for path in sorted(touched, reverse=True):
             _sync_directory(path)
         self.discard()
 
     def discard(self) -> None:
-        """Forget what was not published."""
+        """Delete the unpublished tiles."""
         shutil.rmtree(self._aside, ignore_errors=True)
         self._tiles = []
 
 
 def _make_directories(path: Path) -> set[Path]:
-    """Create a directory; return it, and those whose content that changed."""
+    """Create a directory and return it together with the parents that changed."""
     touched = {path}
     while not path.exists():
         path = path.parent
         touched.add(path)
-    for each in sorted(touched):
-        each.mkdir(exist_ok=True)
+    for directory in sorted(touched):
+        directory.mkdir(exist_ok=True)
     return touched
 
 
 def remove_outgrown(directory: Path, full: Iterable[Tile]) -> None:
-    """Remove the partial versions of tiles that are full now; readers fall back to the full one."""
+    """Delete the partial versions of full tiles. Readers fall back to the full tile."""
     for tile in full:
         shutil.rmtree(directory / f"{tile.path}.p", ignore_errors=True)

@@ -1,1 +1,1 @@
-"""After a restore: bring back what the database lost, or open a new log that says where the old one ended."""
+"""Recover the log after a database restore, by importing lost entries or opening a new log."""

@@ -1,5 +1,5 @@
-"""Why a log is not recovered in the way that was asked for."""
+"""Log recovery errors."""
 
 
 class CannotRecover(Exception):
-    """Nothing was changed; the message is a sentence."""
+    """The recovery failed and nothing was changed."""

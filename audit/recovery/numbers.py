@@ -1,4 +1,4 @@
-"""Let no number be given again of which the log tells a story already."""
+"""Advance database sequences so that IDs that appear in the log are never reused."""
 
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
@@ -11,18 +11,17 @@ from audit.recovery.tables import execute
 
 _ANY: Final = 7
 _PER_ENTRY: Final = 10
-"""Numbers that a lost entry may have used in a table whose rows have no stream of their own: an act that was
-refused in the end used some too."""
+"""IDs to skip per lost entry in tables without their own streams. Rolled-back actions also consume IDs."""
 _MOVE: Final = """
 SELECT setval(pg_get_serial_sequence(%s, %s), greatest(%s, nextval(pg_get_serial_sequence(%s, %s)) - 1 + %s))
 """
 
 
 class _Numbered(NamedTuple):
-    """A table whose numbers the database gives.
+    """A table with an auto-incrementing primary key.
 
     Attributes:
-        kind: of its rows' streams; empty when they have none of their own.
+        kind: The prefix of its rows' streams, or empty if they have none.
     """
 
     table: str
@@ -31,11 +30,11 @@ class _Numbered(NamedTuple):
 
 
 def move_numbers_past(streams: Iterable[str], *, lost: int) -> None:
-    """Let every table go on behind the numbers in these streams.
+    """Advance every table's sequence past the IDs used in these streams.
 
     Args:
-        streams: of the whole log, such as ``change-request/12``.
-        lost: how many entries the database had lost.
+        streams: All stream names in the log, such as ``change-request/12``.
+        lost: The number of entries that the database lost.
     """
     highest: dict[str, int] = {}
     for stream in streams:
@@ -43,8 +42,8 @@ def move_numbers_past(streams: Iterable[str], *, lost: int) -> None:
         if number.isdecimal():
             highest[kind] = max(highest.get(kind, 1), int(number))
     for table, column, kind in _numbered():
-        past, more = (highest.get(kind, 1), 0) if kind else (1, _PER_ENTRY * lost)
-        execute(_MOVE, [table, column, past, table, column, more])
+        minimum, skip = (highest.get(kind, 1), 0) if kind else (1, _PER_ENTRY * lost)
+        execute(_MOVE, [table, column, minimum, table, column, skip])
 
 
 def _numbered() -> Iterator[_Numbered]:
@@ -55,10 +54,10 @@ def _numbered() -> Iterator[_Numbered]:
 
 
 def _kind_of(model: type[models.Model]) -> str:
-    """Return the kind of stream that begins with a row of the model: a row's stream names its number."""
+    """Return the model's stream prefix, or an empty string if its streams do not use its ID."""
     try:
         stream = str(getattr(model(pk=_ANY), "audit_stream", ""))
     except (ObjectDoesNotExist, AttributeError, ValueError):
-        return ""  # its events are in the stream of what it belongs to, and this one belongs to nothing
+        return ""  # the model uses its parent's stream, and this sample instance has no parent
     kind, _, number = stream.partition("/")
     return kind if number == str(_ANY) else ""

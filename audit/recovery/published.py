@@ -1,4 +1,4 @@
-"""What the signer remembers and published: the truth that a recovery goes by."""
+"""The signer's state and published files, which are the source of truth for a recovery."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -18,12 +18,12 @@ from audit.tlog.tiles import WIDTH, Tile, decode_bundle, decode_hashes
 
 @dataclass(frozen=True)
 class Published:
-    """The log that the signer vouched for.
+    """The log as last signed.
 
     Attributes:
-        state: the signer's memory.
-        incarnation: which log of its name it is, counted from 1.
-        files: its tiles.
+        state: The signer's state.
+        incarnation: The log's number, counting from 1.
+        files: The published tiles.
     """
 
     state: State
@@ -32,11 +32,11 @@ class Published:
 
     @property
     def size(self) -> int:
-        """How many entries were signed."""
+        """The number of signed entries."""
         return self.state.size
 
     def note(self) -> Note | None:
-        """Return the published checkpoint if it is over the remembered tree and signed by its keys."""
+        """Return the published checkpoint if it matches the signer's state and keys."""
         try:
             raw = (self.files.directory / CHECKPOINT).read_bytes()
             checkpoint, _, note = open_checkpoint(raw, [use.key for use in self.state.keys])
@@ -48,52 +48,54 @@ class Published:
         """Yield the hashes of the level-0 tiles.
 
         Raises:
-            CannotRecover: one is missing or torn.
+            CannotRecover: A tile is missing or truncated.
         """
         for tile in self._tiles(0):
             try:
                 hashes = decode_hashes(self.files.read(tile))[: tile.width]
             except (OSError, TlogError) as error:
                 raise CannotRecover(
-                    f"The published tile {tile.path} cannot be read: {error}"
+                    f"Cannot read the published tile {tile.path}: {error}"
                 ) from error
             if len(hashes) < tile.width:
-                raise CannotRecover(f"The published tile {tile.path} is cut short.")
+                raise CannotRecover(f"The published tile {tile.path} is truncated.")
             yield hashes
 
     def require_tiles(self) -> None:
-        """Check that the tiles lead to the root that the signer remembers.
+        """Check that the tiles match the root hash in the signer's state.
 
         Raises:
-            CannotRecover: they do not.
+            CannotRecover: The tiles do not match.
         """
         frontier = Frontier()
         for hashes in self.leaf_hashes():
             frontier.extend(hashes)
         if Checkpoint(self.state.origin, frontier.size, frontier.root()) != self.state.checkpoint:
             raise CannotRecover(
-                f"The published tiles do not lead to the root of the {self.size} entries that were signed."
+                f"The published tiles do not match the root hash of the {self.size} signed entries."
             )
 
     def entries(self, first: int) -> Iterator[tuple[int, bytes]]:
-        """Yield the entries from an index on, each compared with its leaf hash.
+        """Yield the entries from index ``first``, checking each against its leaf hash.
 
         Raises:
-            CannotRecover: one is missing, or is not what was signed.
+            CannotRecover: An entry is missing or was modified.
         """
         for tile in self._tiles(None, first // WIDTH):
             try:
-                found = decode_bundle(self.files.read(tile))
+                bundle = decode_bundle(self.files.read(tile))
                 hashes = decode_hashes(self.files.read(Tile(0, tile.index, tile.width)))
             except (OSError, TlogError) as error:
-                raise CannotRecover(f"The published {tile.path} cannot be read: {error}") from error
+                raise CannotRecover(
+                    f"Cannot read the published file {tile.path}: {error}"
+                ) from error
             start = tile.index * WIDTH
-            for at in range(max(0, first - start), tile.width):
-                if at >= len(found) or leaf_hash(found[at]) != hashes[at]:
+            for offset in range(max(0, first - start), tile.width):
+                if offset >= len(bundle) or leaf_hash(bundle[offset]) != hashes[offset]:
                     raise CannotRecover(
-                        f"The published entry {start + at} is not the one that was signed."
+                        f"The published entry {start + offset} does not match its signed hash."
                     )
-                yield start + at, found[at]
+                yield start + offset, bundle[offset]
 
     def _tiles(self, level: int | None, first: int = 0) -> Iterator[Tile]:
         for index in range(first, -(-self.size // WIDTH)):
@@ -101,32 +103,33 @@ class Published:
 
 
 def published_by(signer: Signer) -> Published:
-    """Return what a signer remembers.
+    """Load the published log from a signer's state.
 
     Raises:
-        CannotRecover: it remembers nothing, or its memory cannot be used.
-        CannotSign: likewise, in its own words.
+        CannotRecover: The state is missing or belongs to another log.
+        CannotSign: The state or key file is unusable.
     """
     state = State.load(signer.state_file)
     if state is None:
         raise CannotRecover(
-            f"The signer has no memory at {signer.state_file}: nothing was ever signed."
+            f"The signer's state file {signer.state_file} does not exist, so there is no signed "
+            "log to recover."
         )
     incarnation = incarnation_of(state.origin, signer.key_file.name)
     return Published(state, incarnation, LogFiles(directory_of(Path(signer.log_root), incarnation)))
 
 
 def incarnation_of(origin: str, name: str) -> int:
-    """Return which log ``origin`` is where the first one is called ``name``.
+    """Return the number of the log ``origin``, given the first log's name.
 
     Raises:
-        CannotRecover: it is none of them.
+        CannotRecover: The origin belongs to a different log.
     """
     if origin == name:
         return 1
     number = origin.removeprefix(f"{name}/")
     if number == origin or not number.isdecimal():
         raise CannotRecover(
-            f"The signer's key is for the log {name}, and its memory is of {origin}."
+            f"The signer's key is for the log {name}, but its state file is for {origin}."
         )
     return int(number)

@@ -1,4 +1,4 @@
-"""Bring the entries that a restore lost back from the published files, byte for byte and in their places."""
+"""Import the entries lost in a restore from the published files, at their original positions."""
 
 from dataclasses import dataclass
 from itertools import chain, zip_longest
@@ -29,13 +29,13 @@ from audit.tlog.merkle import leaf_hash
 
 @dataclass(frozen=True)
 class Reimported:
-    """What a recovery did.
+    """The result of an import.
 
     Attributes:
-        kept: leaves that the database still had as they were signed.
-        imported: entries that came back from the files.
-        requeued: leaves of a second tree, which had grown since; their events wait for new places.
-        size: entries that were signed. Those from ``kept`` up to it are the ones that were lost.
+        kept: Leaves in the database that still matched the signed log.
+        imported: Entries imported from the files.
+        requeued: Leaves added since the restore, whose events were queued again.
+        size: The number of signed entries. Indexes from ``kept`` to ``size`` were lost.
     """
 
     kept: int
@@ -46,16 +46,17 @@ class Reimported:
 
 @transaction.atomic(durable=True)
 def reimport(published: Published, *, by: Actor) -> Reimported:
-    """Make the database hold what was signed. Names and free text behind the entries stay lost.
+    """Restore the signed log in the database. Private values of lost entries cannot be recovered.
 
     Raises:
-        CannotRecover: the files are not whole, or since the restore events were recorded whose numbers in
-            their streams those of the lost ones are; then only a new log remains.
+        CannotRecover: Files are incomplete, or newer events reuse the lost entries' sequence
+            numbers.
     """
     locked_tree = hold_tree()
     if locked_tree.origin not in {"", published.state.origin}:
         raise CannotRecover(
-            f"The database holds the log {locked_tree.origin}, and {published.state.origin} was signed."
+            f"The database contains the log {locked_tree.origin}, but the signed log is "
+            f"{published.state.origin}."
         )
     published.require_tiles()
     kept = _common_prefix(published)
@@ -64,21 +65,21 @@ def reimport(published: Published, *, by: Actor) -> Reimported:
         imported = _import(published, kept)
         frontier = settle_tree(published.state.origin, published.incarnation)
         if (frontier.size, frontier.root()) != (published.size, published.state.checkpoint.root):
-            raise CannotRecover("The leaves do not lead to the signed root after all.")
+            raise CannotRecover("The recovered leaves do not match the signed root hash.")
         _keep_checkpoint(published)
     move_numbers_past(streams(), lost=imported)
-    done = Reimported(kept, imported, requeued, published.size)
-    record(AuditEvent.LOG_RECOVERED, subject=TheLog(), by=by, **vars(done))
+    result = Reimported(kept, imported, requeued, published.size)
+    record(AuditEvent.LOG_RECOVERED, subject=TheLog(), by=by, **vars(result))
     raise_alarm(AlarmKind.RESTORED, NOTHING_BEGINS)
-    return done
+    return result
 
 
 def _common_prefix(published: Published) -> int:
-    """Return how many leaves of the database are those that were signed, from the first on."""
-    ours = chain.from_iterable(leaf_hashes())
+    """Return the number of leading leaves that match the signed log."""
+    stored = chain.from_iterable(leaf_hashes())
     signed = chain.from_iterable(published.leaf_hashes())
-    for number, (our, theirs) in enumerate(zip_longest(ours, signed)):
-        if our != theirs or our is None:
+    for number, (stored_hash, signed_hash) in enumerate(zip_longest(stored, signed)):
+        if stored_hash != signed_hash or stored_hash is None:
             return number
     return published.size
 
@@ -110,7 +111,7 @@ def _present(envelope: dict[str, Any], entry: bytes) -> int | None:
         return None
     if bytes(rows[0][1]) != entry:
         raise CannotRecover(
-            f"The event {envelope['id']} in the database is another than the one signed."
+            f"Event {envelope['id']} in the database differs from the signed event."
         )
     return int(rows[0][0])
 
@@ -133,8 +134,9 @@ def _insert(envelope: dict[str, Any], entry: bytes) -> int:
             )  # fmt: skip
     except IntegrityError as error:
         raise CannotRecover(
-            f"Number {envelope['seq']} of the stream {envelope['s']} was given to another event since the "
-            "restore, so the lost one cannot come back. Open a new log:  manage.py recover_log --open-new"
+            f"Cannot import event {envelope['seq']} of the stream {envelope['s']} because its "
+            "number was reused after the restore. Open a new log instead: manage.py recover_log "
+            "--open-new"
         ) from error
     execute(
         """

@@ -1,4 +1,4 @@
-"""Open a new log under the next name, whose first entry holds the last checkpoint of the one before."""
+"""Open a new log whose first entry contains the last checkpoint of the previous log."""
 
 import shutil
 from collections.abc import Iterator
@@ -32,38 +32,34 @@ from audit.tlog.tiles import Edge
 
 @dataclass(frozen=True)
 class _Incarnation:
-    """The n-th log as the subject of its first event, which begins a stream of its own."""
+    """The subject of a new log's first event, which starts its own stream."""
 
     number: int
     audit_project: str | None = None
 
     @property
     def audit_stream(self) -> str:
-        """A stream whose first number is the log's first leaf."""
+        """The stream whose first event is the log's first leaf."""
         return f"audit-log/{self.number}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in the entry."""
         return {"type": "audit-log", "id": self.number, "label": f"audit log {self.number}"}
 
 
 def reopen(published: Published, name: str, state_file: Path, *, by: Actor) -> str:
-    """Put every event that the database holds into a new tree, and let the signer sign that one.
+    """Move all events in the database into a new tree and return the new log's name.
 
-    The published files of the old log stay where they are; its proofs stay valid.
+    The old log's published files are retained, so its proofs stay valid.
 
     Args:
-        published: the old log.
-        name: of the first log.
-        state_file: the signer's memory.
-        by: who does it.
-
-    Returns:
-        The new log's name.
+        published: The old log.
+        name: The first log's name.
+        state_file: The signer's state file.
+        by: The actor.
 
     Raises:
-        CannotRecover: the database holds another log.
+        CannotRecover: The database contains a different log.
     """
     number = published.incarnation + 1
     origin = origin_of(name, number)
@@ -71,9 +67,10 @@ def reopen(published: Published, name: str, state_file: Path, *, by: Actor) -> s
         locked_tree = hold_tree()
         if locked_tree.origin not in {published.state.origin, origin, ""}:
             raise CannotRecover(
-                f"The database holds the log {locked_tree.origin}, and {published.state.origin} was signed."
+                f"The database contains the log {locked_tree.origin}, but the signed log is "
+                f"{published.state.origin}."
             )
-        if locked_tree.origin != origin:  # else an earlier attempt came as far as here
+        if locked_tree.origin != origin:  # otherwise an earlier attempt completed this step
             _reopen_tables(published, number, origin, by=by)
             lost = list(_lost_streams(published, locked_tree.size))
             move_numbers_past([*streams(), *lost], lost=len(lost))
@@ -104,7 +101,7 @@ def _reopen_tables(published: Published, number: int, origin: str, *, by: Actor)
 
 
 def _lost_streams(published: Published, tree_size: int) -> Iterator[str]:
-    """Yield the stream of each entry that the database does not hold, as far as the files are whole."""
+    """Yield the stream of each lost entry, stopping at the first unreadable file."""
     with suppress(CannotRecover):
         for _, entry in published.entries(tree_size):
             yield orjson.loads(entry)["s"]

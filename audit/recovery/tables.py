@@ -1,4 +1,4 @@
-"""The owner's hand on tables that refuse everybody's, for the length of one transaction."""
+"""Let the schema owner modify the protected audit tables for one transaction."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -17,52 +17,54 @@ _ASLEEP: Final = (
 _CHUNK: Final = 20_000
 
 NOTHING_BEGINS: Final = (
-    "The database was restored from a backup, so the portal may not know what runs. Nothing is carried out "
-    "until somebody has confirmed it."
+    "The database was restored from a backup, so Gatehouse may not know the live state. "
+    "Deployments are blocked until an administrator confirms it."
 )
-"""The alarm after a recovery."""
+"""The message of the alert raised after a recovery."""
 
 
 class LockedTree(NamedTuple):
-    """The tree as the database holds it, locked until the transaction ends."""
+    """The tree's row, locked until the transaction ends."""
 
     origin: str
     incarnation: int
     size: int
 
 
-def execute(statement: str, parameters: list[Any] | None = None) -> list[tuple[Any, ...]]:
-    """Run a statement of this module's callers; return its rows, if it gives any."""
+def execute(query: str, parameters: list[Any] | None = None) -> list[tuple[Any, ...]]:
+    """Run a query and return its rows, if any."""
     with connection.cursor() as cursor:
-        cursor.execute(statement, parameters)
-        found: list[tuple[Any, ...]] = cursor.fetchall() if cursor.description else []
-    return found
+        cursor.execute(query, parameters)
+        rows: list[tuple[Any, ...]] = cursor.fetchall() if cursor.description else []
+    return rows
 
 
 def hold_tree() -> LockedTree:
-    """Keep every sequencer away until the transaction ends, and return the tree.
+    """Lock the tree against sequencers until the transaction ends, and return it.
 
     Raises:
-        CannotRecover: the connection is not the owner's.
+        CannotRecover: The connection does not use the owner role.
     """
     if not execute(
         "SELECT 1 FROM pg_class WHERE relname = 'audit_event' AND pg_has_role(relowner, 'USAGE')"
     ):
         raise CannotRecover(
-            "Only the owner of the schema can recover the log:  GATEHOUSE_DB_ROLE=owner manage.py recover_log"
+            "Only the schema owner can recover the log. Run: GATEHOUSE_DB_ROLE=owner manage.py recover_log"
         )
     execute("SET LOCAL statement_timeout = 0")
     rows = execute("SELECT origin, incarnation, size FROM audit_tree WHERE id = 1 FOR UPDATE")
     if not rows:
-        raise CannotRecover("The tree's row is missing from the database: migrate it first.")
+        raise CannotRecover(
+            "The tree's row is missing from the database. Run the migrations first."
+        )
     return LockedTree(*rows[0])
 
 
 @contextmanager
 def unguarded() -> Iterator[None]:
-    """Let the owner write what the triggers would refuse or stamp; they are awake again afterwards.
+    """Disable the protective triggers for the duration of the block.
 
-    If the block fails, the transaction is undone and the triggers never slept.
+    If the block fails, rolling back the transaction enables them again.
     """
     for table, trigger in _ASLEEP:
         execute(f"ALTER TABLE {table} DISABLE TRIGGER {trigger}")
@@ -73,15 +75,15 @@ def unguarded() -> Iterator[None]:
 
 
 def leaf_hashes() -> Iterator[list[bytes]]:
-    """Yield the hashes of the leaves in their order, in chunks."""
+    """Yield the leaf hashes in order, in chunks."""
     with connection.chunked_cursor() as cursor:
         cursor.execute("SELECT leaf_hash FROM audit_leaf ORDER BY idx")
-        while found := cursor.fetchmany(_CHUNK):
-            yield [bytes(leaf) for (leaf,) in found]
+        while chunk := cursor.fetchmany(_CHUNK):
+            yield [bytes(leaf) for (leaf,) in chunk]
 
 
 def settle_tree(origin: str, incarnation: int) -> Frontier:
-    """Compute the tree from its leaves and write its row; nothing is halted any more."""
+    """Recompute and store the tree from its leaves, and clear any halt."""
     frontier = Frontier()
     for hashes in leaf_hashes():
         frontier.extend(hashes)
@@ -97,5 +99,5 @@ def settle_tree(origin: str, incarnation: int) -> Frontier:
 
 
 def streams() -> list[str]:
-    """Return every stream of the log."""
+    """Return the names of all streams."""
     return [stream for (stream,) in execute("SELECT stream FROM audit_stream")]

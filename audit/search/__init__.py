@@ -1,1 +1,1 @@
-"""Full-text search over the log. The index is for finding; it is no evidence, and can be made again."""
+"""Full-text search for the audit log. The index is not evidence and can be rebuilt."""

@@ -1,4 +1,4 @@
-"""Fill the index, leaf by leaf: the sequencer's order has no gaps, so that nothing is passed over."""
+"""Index entries in leaf order, which has no gaps, so that no entry is skipped."""
 
 from typing import Final
 
@@ -16,23 +16,23 @@ SELECT e.id FROM audit_leaf l JOIN audit_event e ON e.id = l.event_id
 WHERE l.idx >= %s AND l.idx < %s ORDER BY l.idx
 ON CONFLICT (event_id) DO NOTHING
 """
-"""A trigger draws the words from the entry. A leaf of no event has none; the verification names it."""
+"""A trigger extracts the search terms. Leaves without an event are skipped and reported by verification."""
 
 
-def index_more(most: int = BATCH) -> int:
-    """Index the next sealed entries, at most so many; return how many leaves that were.
+def index_more(limit: int = BATCH) -> int:
+    """Index the next batch of sealed entries and return the number of leaves processed.
 
-    Whoever is busy with it keeps others away; they return 0. After a recovery that opened a new log it
-    walks through that one again, and what is indexed stays.
+    Returns 0 if another process is indexing. After a new log is opened, indexing restarts at its
+    first leaf and keeps the existing rows.
     """
     with transaction.atomic(), connection.cursor() as cursor:
         cursor.execute(_HELD)
         row = cursor.fetchone()
         if row is None:
             return 0
-        is_same, done, origin, size = row
-        start = min(done, size) if is_same else 0
-        end = min(start + most, size)
+        is_same_log, indexed, origin, size = row
+        start = min(indexed, size) if is_same_log else 0
+        end = min(start + limit, size)
         if end > start:
             cursor.execute(_FILL, [start, end])
             cursor.execute("UPDATE audit_wordscursor SET origin = %s, size = %s", [origin, end])

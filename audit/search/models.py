@@ -1,4 +1,4 @@
-"""The index of the log's words, filled behind the sequencer so that no writer waits for it."""
+"""The search index, which is filled asynchronously so that writers never wait for it."""
 
 from django.contrib.postgres.indexes import GinIndex
 from django.contrib.postgres.search import SearchVectorField
@@ -6,7 +6,7 @@ from django.db import models
 
 
 class Words(models.Model):
-    """The words of one entry, as ``audit_words_of`` draws them from it."""
+    """The search terms of one entry, as extracted by ``audit_words_of``."""
 
     event_id = models.BigIntegerField(primary_key=True)
     words = SearchVectorField()
@@ -20,7 +20,7 @@ class Words(models.Model):
 
 
 class WordsCursor(models.Model):
-    """How far the index has come: the words of the first ``size`` leaves of the log ``origin`` are in it."""
+    """Indexing progress: the first ``size`` leaves of the log ``origin`` are indexed."""
 
     id = models.SmallIntegerField(primary_key=True)
     origin = models.TextField()

@@ -1,4 +1,4 @@
-"""Puts committed events into the tree: one process leads, any number may run (docs/adr/0013).
+"""Appends committed events to the Merkle tree. Several may run, and one leads (docs/adr/0013).
 
-Plain psycopg, no Django: the loop is hot, and the process shall hold nothing else.
+Uses psycopg without Django to keep the loop fast and the process minimal.
 """

@@ -1,4 +1,4 @@
-"""``python -m audit.sequencer``: what ``manage.py sequencer`` runs, without Django."""
+"""``python -m audit.sequencer`` runs the sequencer without Django."""
 
 import logging
 import signal
@@ -21,8 +21,8 @@ def main() -> int:
         return 1
     root = variable("LOG_ROOT", "")
     sequencer = Sequencer(url, origin, Path(root) if root else None)
-    for number in (signal.SIGTERM, signal.SIGINT):
-        signal.signal(number, lambda *_: sequencer.stopping.set())
+    for signum in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(signum, lambda *_: sequencer.stopping.set())
     sequencer.run()
     return 0
 

@@ -1,4 +1,4 @@
-"""One batch: take what waits, number it, grow the tree, commit."""
+"""Sequence one batch: take queued events, assign leaf indexes, extend the tree and commit."""
 
 import logging
 from collections.abc import Mapping
@@ -10,10 +10,10 @@ from audit.sequencer.form import flaw_of
 from audit.tlog.merkle import Frontier
 
 LARGEST_BATCH: Final = 5000
-"""Bounds the transaction's WAL and the time for which another sequencer waits."""
+"""Limits the transaction's WAL size and how long other sequencers wait."""
 
 AT_ONCE: Final = 500
-"""Entries held in memory at once; one has at most 64 KiB."""
+"""Entries held in memory at once, each up to 64 KiB."""
 
 Connection = psycopg.Connection[tuple[Any, ...]]
 Cursor = psycopg.Cursor[tuple[Any, ...]]
@@ -22,42 +22,42 @@ log = logging.getLogger("gatehouse.sequencer")
 
 
 class Halted(Exception):
-    """Nothing may be put into the tree; the message is the sentence of whoever halted it."""
+    """Sequencing is halted. The message gives the reason."""
 
 
 class AnotherLeads(Exception):
-    """Another sequencer holds the tree's row."""
+    """Another sequencer has locked the tree."""
 
 
 class _Flawed(Exception):
-    """Entries of the batch are not what an entry is.
+    """The batch contains malformed entries.
 
     Attributes:
-        flaws: by their events, what is wrong with them.
-        whole: the other events of the batch.
+        flaws: Error messages by event ID.
+        valid_ids: The other events in the batch.
     """
 
-    def __init__(self, flaws: Mapping[int, str], whole: list[int]) -> None:
+    def __init__(self, flaws: Mapping[int, str], valid_ids: list[int]) -> None:
         super().__init__()
         self.flaws = flaws
-        self.whole = whole
+        self.whole = valid_ids
 
 
-# The row's lock makes the leader. (An advisory lock could be taken by anybody who may connect.)
+# The row lock elects the leader. An advisory lock could be taken by any role that can connect.
 _LEAD: Final = """
 SELECT size, frontier, (SELECT reason FROM audit_halt ORDER BY id LIMIT 1)
 FROM audit_tree WHERE id = 1 FOR UPDATE OF audit_tree NOWAIT
 """
 
-# One statement sees one snapshot. An event that another one followed, because it was committed before the
-# other's transaction began or took the same lock, is visible wherever the other is, and has the lower id:
-# so it is in an earlier batch or earlier in this one. A cursor over ids or times would lose events that
-# become visible late; membership in the queue does not.
+# A single query sees one snapshot. If event A precedes event B (A committed before B's transaction
+# began, or both took the same lock), then A is visible whenever B is and has the lower ID, so A is
+# sequenced first. A cursor over IDs or times would miss events that become visible late, but the
+# queue does not.
 #
-# Within a stream the number counts. It is drawn under the stream's lock, the id before it: of two
-# transactions that meet there the one with the lower id may come second. It was committed after the first,
-# so whatever followed it has a higher id than both, and it may stand right behind the first. If the limit
-# cuts between the two, it waits for the next batch.
+# Within a stream, the sequence number decides. It is assigned under the stream's lock, after the
+# ID, so the event with the lower ID may come second. That event committed later, so anything that
+# follows it has a higher ID than both, and it can be placed directly after the first. If the limit
+# separates the two, it waits for the next batch.
 _TAKE: Final = """
 WITH oldest AS MATERIALIZED (
     SELECT p.event_id, e.stream, e.stream_seq, e.leaf_hash
@@ -102,34 +102,32 @@ DELETE FROM audit_pending WHERE event_id = ANY(%s)
 
 
 def take_batch(connection: Connection, limit: int = LARGEST_BATCH) -> int:
-    """Put the events that wait into the tree, oldest first, in one durable transaction.
+    """Append queued events to the tree, oldest first, and return the number dequeued.
 
-    If entries among them are not in their one form, these are set aside instead (docs/adr/0027).
+    Runs in one durable transaction. Malformed entries are rejected (docs/adr/0027).
 
     Args:
-        connection: in autocommit mode.
-        limit: more than there can be transactions at once, or those that wait for each other stop it.
-
-    Returns:
-        How many were taken out of the queue, at most ``limit``.
+        connection: A connection in autocommit mode.
+        limit: The batch size. Must exceed the number of concurrent transactions to ensure progress.
 
     Raises:
-        AnotherLeads: another sequencer is at it.
-        Halted: somebody found a reason to stop.
-        psycopg.Error: the database did not do it, or the connection was lost before it said so.
+        NotLeader: Another sequencer has locked the tree.
+        SequencerHalted: Sequencing is halted.
+        psycopg.Error: The transaction failed or its outcome is unknown.
     """
-    wanted = {"limit": limit}
+    params = {"limit": limit}
     try:
         with connection.transaction(), connection.cursor(binary=True) as cursor:
-            taken = _grow(cursor, _OLDEST, wanted)
-            _require_their_form(cursor, taken)
-            return len(taken)
-    except _Flawed as found:
-        # All at once: whoever writes such entries all the time must not keep the others from their place.
+            sequenced = _grow(cursor, _OLDEST, params)
+            _require_their_form(cursor, sequenced)
+            return len(sequenced)
+    except _Flawed as malformed:
+        # Use one transaction, so that a constant flow of malformed entries cannot starve valid
+        # ones.
         with connection.transaction(), connection.cursor(binary=True) as cursor:
-            _set_aside(cursor, found.flaws)
-            _grow(cursor, _THESE, {"limit": limit, "events": found.whole})
-            return len(found.flaws) + len(found.whole)
+            _set_aside(cursor, malformed.flaws)
+            _grow(cursor, _THESE, {"limit": limit, "events": malformed.whole})
+            return len(malformed.flaws) + len(malformed.whole)
 
 
 def _lead(cursor: Cursor) -> Frontier:
@@ -138,26 +136,26 @@ def _lead(cursor: Cursor) -> Frontier:
     except psycopg.errors.LockNotAvailable as error:
         raise AnotherLeads from error
     if row is None:
-        raise Halted("The tree's row is missing from the database: it is not as it was migrated.")
+        raise Halted("The tree's row, which the migrations create, is missing from the database.")
     size, hashes, reason = row
     if reason is not None:
         raise Halted(reason)
     try:
         return Frontier(size, hashes)
     except ValueError as error:
-        raise Halted(f"The tree's row in the database was changed: {error}") from error
+        raise Halted(f"The tree's row in the database is corrupt: {error}") from error
 
 
-def _grow(cursor: Cursor, statement: str, wanted: Mapping[str, Any]) -> list[int]:
-    """Give the wanted events their places; return which ones."""
+def _grow(cursor: Cursor, query: str, params: Mapping[str, Any]) -> list[int]:
+    """Append the selected events to the tree and return their IDs."""
     frontier = _lead(cursor)
-    taken = cursor.execute(statement, {"size": frontier.size, **wanted}).fetchall()
-    if taken:
-        frontier.extend(leaf for _, leaf in taken)
+    sequenced = cursor.execute(query, {"size": frontier.size, **params}).fetchall()
+    if sequenced:
+        frontier.extend(leaf for _, leaf in sequenced)
         cursor.execute(_GROW, [frontier.size, frontier.hashes, frontier.root()])
-        # So that whoever publishes need not ask all the time.
+        # Wake the signer so that it does not have to poll.
         cursor.execute("NOTIFY audit_tree")
-    return [event_id for event_id, _ in taken]
+    return [event_id for event_id, _ in sequenced]
 
 
 def _require_their_form(cursor: Cursor, events: list[int]) -> None:
@@ -165,21 +163,21 @@ def _require_their_form(cursor: Cursor, events: list[int]) -> None:
     for start in range(0, len(events), AT_ONCE):
         cursor.execute(_ENTRIES, [events[start : start + AT_ONCE]])
         for event_id, entry in cursor:
-            if flaw := flaw_of(entry):
-                flaws[event_id] = flaw
+            if error := flaw_of(entry):
+                flaws[event_id] = error
     if flaws:
         raise _Flawed(flaws, [event_id for event_id in events if event_id not in flaws])
 
 
 def _set_aside(cursor: Cursor, flaws: Mapping[int, str]) -> None:
-    """Take entries out of the queue, for good and in the open; the tree goes on without them."""
+    """Move entries from the queue to the permanent list of rejected entries."""
     _lead(cursor)
     cursor.execute(_SET_ASIDE, [list(flaws), list(flaws.values()), list(flaws)])
-    for event_id, flaw in flaws.items():
-        log.error("Event %s is not put into the tree. %s", event_id, flaw)
+    for event_id, error in flaws.items():
+        log.error("Event %s was rejected. %s", event_id, error)
 
 
 def something_waits(connection: Connection) -> bool:
-    """Whether the queue holds anything; takes no lock."""
+    """Return whether any events are queued. Takes no lock."""
     row = connection.execute("SELECT EXISTS (SELECT FROM audit_pending)").fetchone()
     return bool(row and row[0])

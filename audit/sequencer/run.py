@@ -1,4 +1,4 @@
-"""The loop: batches while there is a backlog, a look at the queue ten times a second otherwise."""
+"""The sequencer's main loop. Polls the queue ten times a second when there is no backlog."""
 
 import logging
 import threading
@@ -20,7 +20,7 @@ from audit.sequencer.start_checks import refuse_if_behind, settle_origin
 
 IDLE_SECONDS: Final = 0.1
 TROUBLED_SECONDS: Final = 3.0
-"""How long it waits after the database went away, and between two looks at a halted log."""
+"""The delay after a database error or while sequencing is halted."""
 
 _OPTIONS: Final = "-c synchronous_commit=on -c statement_timeout=60000 -c lock_timeout=10000"
 
@@ -29,13 +29,13 @@ log = logging.getLogger("gatehouse.sequencer")
 
 @dataclass
 class Sequencer:
-    """One of any number of sequencers.
+    """A sequencer process.
 
     Attributes:
-        url: of the database, as the role gatehouse_sequencer.
-        origin: the name of a new log.
-        log_root: where the log is published, if this process can see it.
-        batch: how many entries a transaction takes at most.
+        url: The database URL for the gatehouse_sequencer role.
+        origin: The name to give a new log.
+        log_root: The directory of the published log, if this process can read it.
+        batch: The maximum number of entries per transaction.
     """
 
     url: str
@@ -46,7 +46,7 @@ class Sequencer:
     _said: str = ""
 
     def run(self) -> None:
-        """Put events into the tree until ``stopping`` is set; outlive every loss of the database."""
+        """Sequence events until ``stopping`` is set, reconnecting after database errors."""
         while not self.stopping.is_set():
             try:
                 with self.connect() as connection:
@@ -54,15 +54,15 @@ class Sequencer:
             except Halted as halt:
                 self._say(str(halt))
             except psycopg.Error as error:
-                self._say(f"The database does not answer as it should: {str(error).strip()}")
+                self._say(f"Database error: {str(error).strip()}")
             self.stopping.wait(TROUBLED_SECONDS)
 
     def connect(self) -> Connection:
-        """Return a connection to a tree that may grow.
+        """Connect and run the startup checks.
 
         Raises:
-            Halted: the tree is behind what is published.
-            psycopg.Error: there is no connection to be had.
+            SequencerHalted: The tree is behind the published checkpoint.
+            psycopg.Error: The connection failed.
         """
         connection = psycopg.connect(
             self.url,
@@ -74,34 +74,34 @@ class Sequencer:
         try:
             settle_origin(connection, self.origin)
             refuse_if_behind(connection, self.log_root)
-        except BaseException:  # also when told to stop: nobody else would close it
+        except BaseException:  # close the connection on shutdown too
             connection.close()
             raise
         return connection
 
     def _serve(self, connection: Connection) -> None:
         while not self.stopping.is_set():
-            more = self.step(connection)
+            has_more = self.step(connection)
             self._say("")
-            if not more:
+            if not has_more:
                 self.stopping.wait(IDLE_SECONDS)
 
     def step(self, connection: Connection) -> bool:
-        """Take one batch; return whether there may be more at once.
+        """Sequence one batch and return whether more events may be waiting.
 
         Raises:
-            Halted: see ``take_batch``.
-            psycopg.Error: likewise.
+            SequencerHalted: Sequencing is halted.
+            psycopg.Error: The transaction failed.
         """
         try:
             return something_waits(connection) and take_batch(connection, self.batch) == self.batch
         except AnotherLeads:
             return False
 
-    def _say(self, sentence: str) -> None:
-        """Tell of a trouble once, and of its end."""
-        if sentence and sentence != self._said:
-            log.error(sentence)
-        elif self._said and not sentence:
-            log.warning("The database answers, and events are put into the tree again.")
-        self._said = sentence
+    def _say(self, message: str) -> None:
+        """Log each error once, and log the recovery when the message is empty."""
+        if message and message != self._said:
+            log.error(message)
+        elif self._said and not message:
+            log.warning("Sequencing has resumed.")
+        self._said = message

@@ -1,4 +1,4 @@
-"""What is asked once per connection: whose tree it is, and whether more is published than it holds."""
+"""Checks that the sequencer runs once per connection."""
 
 from pathlib import Path
 
@@ -10,9 +10,9 @@ from audit.tlog.notes import Note
 
 
 def settle_origin(connection: Connection, origin: str) -> str:
-    """Give the tree its name if it has none yet, and return the one that it has.
+    """Set the tree's origin if it is empty and return the stored origin.
 
-    Once given, only recovery changes it, whatever the settings say later.
+    Afterward only a recovery changes the origin, regardless of the settings.
     """
     with connection.transaction():
         connection.execute(
@@ -23,12 +23,12 @@ def settle_origin(connection: Connection, origin: str) -> str:
 
 
 def refuse_if_behind(connection: Connection, log_root: Path | None) -> None:
-    """Stop before a restored database grows a second tree beside the published one.
+    """Prevent a restored database from forking the published tree.
 
-    The signer would refuse that tree and says so to everybody; this is about not building it.
+    The signer would reject the fork, but this check avoids building it at all.
 
     Raises:
-        Halted: the published checkpoint says more entries than the tree has.
+        SequencerHalted: The published checkpoint is larger than the tree.
     """
     row = connection.execute("SELECT origin, incarnation, size FROM audit_tree").fetchone()
     if log_root is None or row is None:
@@ -37,13 +37,14 @@ def refuse_if_behind(connection: Connection, log_root: Path | None) -> None:
     published = published_checkpoint(directory_of(log_root, incarnation))
     if published and published.origin == origin and published.size > size:
         raise Halted(
-            f"{published.size} entries of {origin} are published, and the database holds {size}: it was "
-            "restored from an older state. Recover the log first:  manage.py recover_log"
+            f"{published.size} entries of {origin} are published, but the database has only "
+            f"{size}. It was restored from an older backup. Recover the log first: manage.py "
+            "recover_log"
         )
 
 
 def published_checkpoint(directory: Path) -> Checkpoint | None:
-    """Return what the checkpoint file says, unverified; None if there is no readable one."""
+    """Return the published checkpoint without verifying it, or None if it is unreadable."""
     try:
         return Checkpoint.of_text(Note.of((directory / CHECKPOINT).read_bytes()).text)
     except (OSError, Malformed):

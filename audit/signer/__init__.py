@@ -1,5 +1,5 @@
-"""Signs what is committed, and publishes it (docs/adr/0016).
+"""Signs and publishes checkpoints of the committed tree (docs/adr/0016).
 
-It stands apart, with a key and a memory of its own: whoever restores, forks or bends the database finds
-that the signer remembers. Plain psycopg and files, no Django.
+The signer has its own key and state file, so it detects a restored, forked or modified database. It
+uses psycopg and files, without Django.
 """

@@ -1,4 +1,4 @@
-"""``python -m audit.signer``: what ``manage.py signer`` runs, without Django."""
+"""``python -m audit.signer`` runs the signer without Django."""
 
 import argparse
 import logging
@@ -19,29 +19,29 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument(
         "--adopt",
         action="store_true",
-        help="where the signer's memory is lost, believe the published checkpoint",
+        help="trust the published checkpoint if the signer's state file is lost",
     )
-    asked = parser.parse_args(arguments)
+    options = parser.parse_args(arguments)
     logging.basicConfig(
         level=variable("LOG_LEVEL", "INFO"), stream=sys.stdout, format="%(levelname)s %(message)s"
     )
     try:
-        signer = configured(adopting=asked.adopt)
+        signer = configured(adopting=options.adopt)
         service = Service(variable("DATABASE_SIGNER_URL"), signer)
     except NotSet as error:
         sys.stderr.write(f"gatehouse: {error}\n")
         return 1
-    for number in (signal.SIGTERM, signal.SIGINT):
-        signal.signal(number, lambda *_: service.stopping.set())
+    for signum in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(signum, lambda *_: service.stopping.set())
     service.run()
     return 0
 
 
 def configured(*, adopting: bool = False) -> Signer:
-    """Return the signer that the environment describes.
+    """Build a signer from environment variables.
 
     Raises:
-        NotSet: a variable is missing.
+        MissingVariable: A required variable is not set.
     """
     return Signer(
         log_root=Path(variable("LOG_ROOT")),

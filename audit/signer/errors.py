@@ -1,13 +1,13 @@
-"""Why nothing is signed."""
+"""Signer errors."""
 
 
 class NotSigned(Exception):
-    """Base: the message is a sentence."""
+    """Base class for errors that prevent signing."""
 
 
 class Refused(NotSigned):
-    """The database does not hold what was signed: nothing may be sequenced until it is recovered."""
+    """The database does not match the signed log. Sequencing must halt until it is recovered."""
 
 
 class CannotSign(NotSigned):
-    """Keys, memory or files of the signer are not in order; the database may be."""
+    """The signer's keys, state or files are unusable. The database may be intact."""

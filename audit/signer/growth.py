@@ -1,4 +1,4 @@
-"""From the tree that was signed to the one that the database holds now, by way of the entries themselves."""
+"""Extend the signed tree to the database's tree head by rehashing the entries."""
 
 import json
 from pathlib import Path
@@ -16,15 +16,15 @@ _ROTATED: Final = "audit.key_rotated"
 
 
 class Growth:
-    """Recomputes the leaves from the entries, and writes the tiles aside while it goes along."""
+    """Recomputes leaves from entries and stages the resulting tiles."""
 
     def __init__(self, state: State, head: Head, directory: Path) -> None:
-        """Grow from what was signed to what the database says."""
+        """Prepare to extend the signed ``state`` to ``head``."""
         self._state = state
         self._head = head
         self._directory = directory
         self._edge: Edge = state.edge.copy()
-        # The last bundle is written anew, longer, so its entries are read again.
+        # The last partial bundle is rewritten, so its entries are read again.
         self._next = state.size - state.size % WIDTH
         self._signed = list(state.edge.levels[0]) if state.edge.levels else []
         self._bundle: list[bytes] = []
@@ -33,12 +33,12 @@ class Growth:
         self._announced: list[str] = []
 
     def grown(self, connection: Connection) -> State:
-        """Publish the tiles of the larger tree, and return the memory of it, which is not yet saved.
+        """Publish the tiles of the extended tree and return the new, unsaved state.
 
         Raises:
-            Refused: the entries are others than those that were signed, or do not lead to the root.
-            OSError: the tiles could not be written.
-            psycopg.Error: the entries could not be read.
+            LogMismatch: The entries differ from the signed ones or do not match the root.
+            OSError: The tiles cannot be written.
+            psycopg.Error: The entries cannot be read.
         """
         staging = Staging(self._directory)
         try:
@@ -56,27 +56,29 @@ class Growth:
         announced = dict.fromkeys((*self._state.announced, *self._announced))
         return State(self._state.origin, self._edge, self._state.keys, tuple(announced))
 
-    def _take(self, indexes: list[int], found: list[bytes], staging: Staging) -> None:
+    def _take(self, indexes: list[int], new_entries: list[bytes], staging: Staging) -> None:
         if indexes != list(range(self._next, self._next + len(indexes))):
             raise Refused(
-                f"A leaf or its entry is missing from the database at {self._next} or after."
+                f"A leaf or entry at or after index {self._next} is missing from the database."
             )
-        leaves = [leaf_hash(entry) for entry in found]
-        again = max(0, self._state.size - self._next)
-        at = self._next % WIDTH
-        if leaves[:again] != self._signed[at : at + again]:
+        leaves = [leaf_hash(entry) for entry in new_entries]
+        already_signed = max(0, self._state.size - self._next)
+        offset = self._next % WIDTH
+        if leaves[:already_signed] != self._signed[offset : offset + already_signed]:
             raise Refused(
-                f"Among the entries {self._next} to {self._state.size - 1} of {self._state.origin} one is "
-                "another than the one that was signed."
+                f"One of the entries {self._next} to {self._state.size - 1} of "
+                f"{self._state.origin} differs from the signed entry."
             )
         self._next += len(indexes)
-        for tile, data in self._edge.extend(leaves[again:]):
+        for tile, data in self._edge.extend(leaves[already_signed:]):
             self._stage(tile, data, staging)
-        for entry in found:
+        for entry in new_entries:
             self._bundle.append(entry)
             if len(self._bundle) == WIDTH:
                 self._stage_bundle(staging)
-        self._announced += [key for entry in found[again:] if (key := announced_key(entry))]
+        self._announced += [
+            key for entry in new_entries[already_signed:] if (key := announced_key(entry))
+        ]
 
     def _stage_bundle(self, staging: Staging) -> None:
         tile = Tile(None, self._bundle_index, len(self._bundle))
@@ -92,18 +94,19 @@ class Growth:
         grown = (self._edge.size, self._edge.root())
         if grown != (self._head.size, self._head.root):
             raise Refused(
-                f"The entries of {self._state.origin} in the database do not lead to the root that its tree "
-                f"of {self._head.size} says: entries or leaves were changed after they were sequenced."
+                f"The entries of {self._state.origin} in the database do not match the stored "
+                f"root hash at size {self._head.size}. Entries or leaves were modified after "
+                "sequencing."
             )
 
 
 def publish_anew(connection: Connection, state: State, incarnation: int, directory: Path) -> bool:
-    """Write every tile of the signed tree again if one is missing or torn; return whether one was.
+    """Rewrite all tiles if any is missing or truncated, and return whether they were rewritten.
 
     Raises:
-        Refused: the entries of the database do not lead to the signed root.
-        OSError: the tiles could not be written.
-        psycopg.Error: the entries could not be read.
+        LogMismatch: The entries do not match the signed root.
+        OSError: The tiles cannot be written.
+        psycopg.Error: The entries cannot be read.
     """
     if all(_is_there(directory, tile) for tile in tiles_of(state.size)):
         return False
@@ -113,7 +116,7 @@ def publish_anew(connection: Connection, state: State, incarnation: int, directo
 
 
 def _is_there(directory: Path, tile: Tile) -> bool:
-    """Whether a tile is published and has its length; a bundle, of which nobody knows that, its least."""
+    """Return whether a tile exists with its expected length, or a bundle with its minimum length."""
     try:
         length = (directory / tile.path).stat().st_size
     except (FileNotFoundError, NotADirectoryError):
@@ -124,12 +127,13 @@ def _is_there(directory: Path, tile: Tile) -> bool:
 
 
 def announced_key(entry: bytes) -> str | None:
-    """Return the verifier key that an entry announces; None if it announces none that could sign."""
+    """Return the valid verifier key that an entry announces, or None."""
     if _ROTATED.encode() not in entry:
         return None
     try:
         body: dict[str, Any] = json.loads(entry)["body"]
         return str(VerifierKey.of(body["data"]["vkey"])) if body["type"] == _ROTATED else None
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
-        # Whoever has the application's sign-in can write such an entry; it must not stop the signer.
+        # Anyone with the application's database credentials can write such an entry, so it must not
+        # crash the signer.
         return None

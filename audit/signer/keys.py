@@ -1,6 +1,6 @@
-"""The signer's key file: one signer key a line. The first Ed25519 key is the log's; all of them sign.
+"""The signer's key file, with one key per line. All keys sign; the first Ed25519 key is the log's.
 
-Two Ed25519 keys are a rotation under way; an ML-DSA-44 key cosigns.
+Two Ed25519 keys indicate a rotation in progress. An ML-DSA-44 key cosigns.
 """
 
 from dataclasses import dataclass, field
@@ -13,26 +13,26 @@ from audit.tlog.keys import SignatureType, SigningKey
 
 @dataclass
 class KeyFile:
-    """Read again when it changes, so that a rotation needs no restart."""
+    """A key file that is reloaded when it changes, so that rotation needs no restart."""
 
     path: Path
     _seen: tuple[int, int, int] | None = None
     _keys: list[SigningKey] = field(default_factory=list, repr=False)
 
     def read(self) -> list[SigningKey]:
-        """Return the keys as they are written, under the name of the first log.
+        """Return the keys, named after the first log.
 
         Raises:
-            CannotSign: the file cannot be read, or holds no key for a log.
+            CannotSign: The file is unreadable or contains no log key.
         """
         try:
-            about = self.path.stat()
-            seen = (about.st_mtime_ns, about.st_size, about.st_ino)
-            if seen != self._seen:
+            stat = self.path.stat()
+            version = (stat.st_mtime_ns, stat.st_size, stat.st_ino)
+            if version != self._seen:
                 self._keys = _parsed(self.path.read_text(encoding="utf-8"))
-                self._seen = seen
+                self._seen = version
         except (OSError, UnicodeDecodeError, Malformed) as error:
-            raise CannotSign(f"The key file {self.path} cannot be used: {error}") from error
+            raise CannotSign(f"Cannot use the key file {self.path}: {error}") from error
         return self._keys
 
     @property
@@ -40,7 +40,7 @@ class KeyFile:
         """The name of the first log that these keys sign.
 
         Raises:
-            CannotSign: see ``read``.
+            CannotSign: The key file is unusable.
         """
         return next(key.name for key in self.read() if key.type is SignatureType.ED25519)
 
@@ -49,5 +49,7 @@ def _parsed(text: str) -> list[SigningKey]:
     keys = [SigningKey.of(line) for line in text.split()]
     logs = {key.name for key in keys if key.type is SignatureType.ED25519}
     if len(logs) != 1:
-        raise Malformed(f"It must hold Ed25519 keys of one name, and holds those of {len(logs)}.")
+        raise Malformed(
+            f"The file must contain Ed25519 keys for exactly one log name, but has {len(logs)} names."
+        )
     return keys

@@ -1,4 +1,4 @@
-"""The signer's loop: wakes when the tree has grown, and says in a sentence why it does not sign."""
+"""The signer's main loop, which wakes when the tree grows and logs any errors."""
 
 import fcntl
 import logging
@@ -14,9 +14,9 @@ from audit.signer.errors import NotSigned, Refused
 from audit.signer.signing import Signer
 
 IDLE_SECONDS: Final = 1.0
-"""How long it waits to be told; it looks by itself then."""
+"""The time to wait for a notification before polling."""
 REST_SECONDS: Final = 0.25
-"""Between two checkpoints: under load one covers many entries."""
+"""The minimum time between checkpoints, so that one covers many entries under load."""
 TROUBLED_SECONDS: Final = 3.0
 
 log = logging.getLogger("gatehouse.signer")
@@ -24,11 +24,11 @@ log = logging.getLogger("gatehouse.signer")
 
 @dataclass
 class Service:
-    """Keeps a signer going until ``stopping`` is set.
+    """Runs a signer until ``stopping`` is set.
 
     Attributes:
-        url: of the database, as the role gatehouse_signer.
-        signer: what it does on a connection.
+        url: The database URL for the gatehouse_signer role.
+        signer: The signer to run.
     """
 
     url: str
@@ -37,7 +37,7 @@ class Service:
     _said: str = ""
 
     def run(self) -> None:
-        """Sign until told to stop; outlive every loss of the database and every full disk."""
+        """Sign until stopped, retrying after database and disk errors."""
         lock = self._only_one()
         while lock is not None and not self.stopping.is_set():
             try:
@@ -46,15 +46,15 @@ class Service:
             except NotSigned as reason:
                 self._say(str(reason))
             except psycopg.Error as error:
-                self._say(f"The database does not answer as it should: {str(error).strip()}")
+                self._say(f"Database error: {str(error).strip()}")
             except OSError as error:
-                self._say(f"A file could not be written: {error}")
+                self._say(f"Cannot write a file: {error}")
             self.stopping.wait(TROUBLED_SECONDS)
         if lock is not None:
             lock.close()
 
     def _only_one(self) -> IO[str] | None:
-        """Hold the lock beside the memory: two signers must not write it."""
+        """Acquire the lock that keeps two signers from sharing a state file."""
         path = Path(f"{self.signer.state_file}.lock")
         path.parent.mkdir(parents=True, exist_ok=True)
         lock = path.open("a")
@@ -62,7 +62,7 @@ class Service:
             try:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
-                self._say(f"Another signer holds {path}.")
+                self._say(f"Another signer holds the lock {path}.")
                 self.stopping.wait(TROUBLED_SECONDS)
             else:
                 return lock
@@ -72,21 +72,21 @@ class Service:
     def _serve(self, connection: Connection) -> None:
         while not self.stopping.is_set():
             try:
-                worked = self.signer.step(connection)
+                has_signed = self.signer.step(connection)
             except Refused as reason:
                 halt(connection, str(reason))
                 raise
             self._say("")
-            if worked:
+            if has_signed:
                 self.stopping.wait(REST_SECONDS)
             else:
                 for _ in connection.notifies(timeout=IDLE_SECONDS, stop_after=1):
                     pass
 
-    def _say(self, sentence: str) -> None:
-        """Tell of a trouble once, and of its end."""
-        if sentence and sentence != self._said:
-            log.error(sentence)
-        elif self._said and not sentence:
-            log.warning("The log is signed again.")
-        self._said = sentence
+    def _say(self, message: str) -> None:
+        """Log each error once, and log the recovery when the message is empty."""
+        if message and message != self._said:
+            log.error(message)
+        elif self._said and not message:
+            log.warning("Signing has resumed.")
+        self._said = message

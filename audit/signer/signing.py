@@ -1,4 +1,4 @@
-"""One step of the signer: what was published before, what is committed now, and a signature over it."""
+"""One signer step: check the committed tree against the signed state, then sign and publish it."""
 
 import json
 import time
@@ -25,20 +25,18 @@ from audit.tlog.keys import SignatureType, SigningKey
 from audit.tlog.notes import Note, open_checkpoint, sign_checkpoint
 from audit.tlog.tiles import Edge
 
-_RECOVER: Final = (
-    "Nothing is put into the tree or signed until the log is recovered:  manage.py recover_log"
-)
+_RECOVER: Final = "Sequencing and signing are halted until you run: manage.py recover_log"
 
 
 @dataclass
 class Signer:
-    """The signer's work on one connection at a time.
+    """Signs and publishes checkpoints.
 
     Attributes:
-        log_root: where the logs are published.
-        state_file: its memory.
-        key_file: its keys.
-        adopting: believe the published checkpoint if there is no memory.
+        log_root: The directory where logs are published.
+        state_file: The signer's state file.
+        key_file: The signing keys.
+        adopting: Trust the published checkpoint if the state file is missing.
     """
 
     log_root: Path
@@ -50,13 +48,13 @@ class Signer:
     _published: tuple[Checkpoint, tuple[str, ...]] | None = field(default=None, repr=False)
 
     def step(self, connection: Connection) -> bool:
-        """Sign and publish what is new; return whether anything was.
+        """Sign and publish new entries, and return whether there were any.
 
         Raises:
-            Refused: the database does not hold what was signed.
-            CannotSign: keys or memory are not in order.
-            OSError: files could not be written.
-            psycopg.Error: the database did not answer.
+            LogMismatch: The database does not match the signed log.
+            CannotSign: The keys or the state file are unusable.
+            OSError: Files cannot be written.
+            psycopg.Error: The database is unavailable.
         """
         with locked_state(self.state_file):
             return self._step(connection)
@@ -77,7 +75,7 @@ class Signer:
         self._remember(state.signed_by([str(key.verifier) for key in keys]))
         return self._publish(connection, head, keys)
 
-    # ── what it remembers ────────────────────────────────────────────────────────────────────────
+    # State
 
     def _remember(self, state: State) -> None:
         if state != self._state:
@@ -85,11 +83,11 @@ class Signer:
             self._state, self._identity = state, identity(self.state_file)
 
     def _remembered(self, connection: Connection, head: Head) -> State:
-        now = identity(self.state_file)
-        if self._state is not None and now == self._identity:
+        file_version = identity(self.state_file)
+        if self._state is not None and file_version == self._identity:
             return self._state
         self._published = None
-        self._state, self._identity = State.load(self.state_file), now
+        self._state, self._identity = State.load(self.state_file), file_version
         state = self._state or self._first_state(connection, head)
         self._refuse_older_memory(state, head)
         return state
@@ -100,16 +98,16 @@ class Signer:
             raise Refused(_restored(state.origin, 0, state.size))
 
     def _first_state(self, connection: Connection, head: Head) -> State:
-        """Return the memory of a signer that signs for the first time, or believes what is published."""
+        """Return the initial state, for a new log or from an adopted checkpoint."""
         published = self._read_published(head)
         if published is None:
             self._refuse_unknown_checkpoint(head)
             return State(head.origin, Edge())
         if not self.adopting:
             raise CannotSign(
-                f"{published.size} entries of {published.origin} are published, and the signer's memory "
-                f"{self.state_file} is missing. Put it back from a copy, or let the signer believe the "
-                "published checkpoint once:  manage.py signer --adopt"
+                f"{published.size} entries of {published.origin} are published, but the signer's "
+                f"state file {self.state_file} is missing. Restore it from a backup, or trust the "
+                "published checkpoint by running this once: manage.py signer --adopt"
             )
         if published.size > head.size:
             raise Refused(_restored(published.origin, head.size, published.size))
@@ -121,23 +119,24 @@ class Signer:
         path = self._directory(head) / CHECKPOINT
         if path.exists():
             raise CannotSign(
-                f"{path} is torn, or signed by none of the keys in {self.key_file.path}, and the signer's "
-                f"memory {self.state_file} is missing: a second log of this name would begin. Put memory and "
-                "keys back from a copy. If a new log shall begin here, move the old one's files away first."
+                f"{path} is corrupt or not signed by any key in {self.key_file.path}, and the "
+                f"signer's state file {self.state_file} is missing. Signing would start a second "
+                "log with the same name. Restore the state file and keys from a backup, or move "
+                "the old log's files away to start a new log."
             )
 
     def _refuse_older_memory(self, state: State, head: Head) -> None:
         published = self._read_published(head) if state.origin == head.origin else None
         if published and published.size > state.size:
             raise CannotSign(
-                f"{published.size} entries of {published.origin} are published under the signer's key, and "
-                f"its memory {self.state_file} ends at {state.size}: it was put back from an older copy. "
-                "Remove it and let the signer believe the published checkpoint once:  "
-                "manage.py signer --adopt"
+                f"{published.size} entries of {published.origin} are published with the signer's "
+                f"key, but its state file {self.state_file} ends at {state.size}. The file was "
+                "restored from an older backup. Delete it and trust the published checkpoint by "
+                "running this once: manage.py signer --adopt"
             )
 
     def _read_published(self, head: Head) -> Checkpoint | None:
-        """Return the published checkpoint if one of the present keys signed it."""
+        """Return the published checkpoint if a current key signed it."""
         try:
             raw = (self._directory(head) / CHECKPOINT).read_bytes()
             keys = [key.verifier for key in self._named_keys(head)]
@@ -145,15 +144,15 @@ class Signer:
         except (OSError, TlogError):
             return None
 
-    # ── with what it signs ───────────────────────────────────────────────────────────────────────
+    # Keys
 
     def _named_keys(self, head: Head) -> list[SigningKey]:
-        """Return the keys under the name of the log: a log that was opened anew has another name."""
+        """Return the keys under the current log's name, which changes when a new log is opened."""
         expected = origin_of(self.key_file.name, head.incarnation)
         if head.origin != expected:
             raise CannotSign(
-                f"The database's log is called {head.origin}, and the keys of {self.key_file.path} sign "
-                f"{expected}. Give both one name (LOG_ORIGIN)."
+                f"The database's log is named {head.origin}, but the keys in {self.key_file.path} "
+                f"are for {expected}. Use the same name for both (LOG_ORIGIN)."
             )
         return [
             key.named(head.origin) if key.type is SignatureType.ED25519 else key
@@ -165,13 +164,13 @@ class Signer:
         signing = [key for key in keys if state.may_sign(str(key.verifier))]
         if not any(key.type is SignatureType.ED25519 for key in signing):
             raise CannotSign(
-                f"No key of {self.key_file.path} was announced in the log {head.origin}. Put the former key "
-                "back into the file beside the new one, and announce that:  "
-                f"manage.py announce_signer_key '{keys[0].verifier}'"
+                f"No key in {self.key_file.path} was announced in the log {head.origin}. Add the "
+                "previous key back to the file, then announce the new key: manage.py "
+                f"announce_signer_key '{keys[0].verifier}'"
             )
         return signing
 
-    # ── what it gives away ───────────────────────────────────────────────────────────────────────
+    # Publishing
 
     def _directory(self, head: Head) -> Path:
         return directory_of(self.log_root, head.incarnation)
@@ -194,15 +193,17 @@ class Signer:
 
     @staticmethod
     def _write_checkpoint(path: Path, checkpoint: Checkpoint, note: Note) -> None:
-        """Write the checkpoint, with the cosignatures that the same one has already."""
+        """Write the checkpoint, preserving any existing cosignatures on it."""
         try:
-            before = Note.of(path.read_bytes())
+            existing = Note.of(path.read_bytes())
         except (OSError, TlogError):
-            before = Note("", ())
-        if before.text == checkpoint.text:
-            ours = {(each.name, each.key_id) for each in note.signatures}
+            existing = Note("", ())
+        if existing.text == checkpoint.text:
+            own_keys = {(signature.name, signature.key_id) for signature in note.signatures}
             note = note.and_signatures(
-                each for each in before.signatures if (each.name, each.key_id) not in ours
+                signature
+                for signature in existing.signatures
+                if (signature.name, signature.key_id) not in own_keys
             )
         write_whole(path, bytes(note))
 
@@ -210,22 +211,23 @@ class Signer:
 def _refuse_another_tree(state: State, head: Head) -> None:
     if head.origin != state.origin:
         raise Refused(
-            f"The database holds the log {head.origin}, and {state.origin} was signed. If a new log was "
-            f"opened on purpose, finish that; otherwise this is another database. {_RECOVER}"
+            f"The database contains the log {head.origin}, but the signed log is {state.origin}. "
+            "Either opening a new log was not completed, or this is the wrong database. "
+            f"{_RECOVER}"
         )
     if head.size < state.size:
         raise Refused(_restored(state.origin, head.size, state.size))
     if head.size == state.size and head.root != state.edge.root():
         raise Refused(
-            f"The tree of {head.size} entries of {head.origin} in the database is another than the one "
-            f"that was signed. {_RECOVER}"
+            f"The database's tree for {head.origin} at size {head.size} differs from the signed "
+            f"tree. {_RECOVER}"
         )
 
 
 def _restored(origin: str, tree_size: int, signed: int) -> str:
     return (
-        f"The database holds {tree_size} entries of {origin}, and {signed} are signed: it was restored from "
-        f"an older state. {_RECOVER}"
+        f"The database has {tree_size} entries of {origin}, but {signed} are signed. It was "
+        f"restored from an older backup. {_RECOVER}"
     )
 
 
@@ -235,7 +237,7 @@ def _write_if_changed(path: Path, data: bytes) -> None:
 
 
 def _key_lines(state: State) -> bytes:
-    """Return the verifier keys: those that sign now first."""
+    """Return the verifier keys, current keys first."""
     uses = sorted(state.keys, key=lambda use: use.until is not None)
     return "".join(f"{use.vkey}\n" for use in uses).encode()
 
@@ -245,7 +247,7 @@ def _key_history(state: State) -> bytes:
 
 
 def _published_keys(directory: Path) -> tuple[KeyUse, ...]:
-    """Return the history of the keys as it was published; none if it cannot be read."""
+    """Return the published key history, or an empty tuple if it is unreadable."""
     try:
         return tuple(KeyUse(**use) for use in json.loads((directory / KEY_HISTORY).read_bytes()))
     except (OSError, ValueError, TypeError):

@@ -1,4 +1,4 @@
-"""What the signer remembers: the last tree that it vouched for, in a file of its own."""
+"""The signer's state file, which records the last signed tree."""
 
 import fcntl
 import json
@@ -20,7 +20,7 @@ _FORMAT: Final = 1
 
 @dataclass(frozen=True)
 class KeyUse:
-    """A key and the trees that it signed: from a size up to another, or up to now (None)."""
+    """A key and the range of tree sizes that it signed. ``until`` is None for a current key."""
 
     vkey: str
     since: int
@@ -34,13 +34,13 @@ class KeyUse:
 
 @dataclass(frozen=True)
 class State:
-    """The signer's memory. It is on the disk before any signature over it leaves the process.
+    """The signer's state, which is saved to disk before any signature is published.
 
     Attributes:
-        origin: the log's name.
-        edge: the partial tiles of the tree, which determine its size and root.
-        keys: the keys that signed, in the order of their first use.
-        announced: the verifier keys that an entry of the log announces.
+        origin: The log's name.
+        edge: The tree's partial tiles, which determine its size and root.
+        keys: The keys that have signed, in order of first use.
+        announced: The verifier keys announced in the log.
     """
 
     origin: str
@@ -50,35 +50,35 @@ class State:
 
     @property
     def size(self) -> int:
-        """How many entries were signed."""
+        """The number of signed entries."""
         return self.edge.size
 
     @property
     def checkpoint(self) -> Checkpoint:
-        """What was signed."""
+        """The signed checkpoint."""
         return Checkpoint(self.origin, self.edge.size, self.edge.root())
 
     def may_sign(self, vkey: str) -> bool:
-        """Whether a key was announced in the log, or signs since the beginning."""
+        """Return whether a key is an initial key or was announced in the log."""
         return not self.keys or vkey in self.announced or vkey in {use.vkey for use in self.keys}
 
     def signed_by(self, vkeys: list[str]) -> "State":
-        """Return the memory that these keys sign from here on, and no others."""
+        """Return a state in which exactly these keys are current."""
         uses = [
             replace(
                 use, until=None if use.vkey in vkeys else min(use.until or self.size, self.size)
             )
             for use in self.keys
         ]
-        known = {use.vkey for use in uses}
-        uses += [KeyUse(vkey, self.size) for vkey in vkeys if vkey not in known]
+        known_keys = {use.vkey for use in uses}
+        uses += [KeyUse(vkey, self.size) for vkey in vkeys if vkey not in known_keys]
         return replace(self, keys=tuple(uses))
 
     def save(self, path: Path) -> None:
-        """Write it, durably.
+        """Write the state durably.
 
         Raises:
-            OSError: it could not; the old one is as it was.
+            OSError: The write failed. The old file is unchanged.
         """
         document = {
             "format": _FORMAT,
@@ -93,16 +93,16 @@ class State:
 
     @classmethod
     def load(cls, path: Path) -> "State | None":
-        """Return what was saved, None if nothing ever was.
+        """Return the saved state, or None if there is no state file.
 
         Raises:
-            CannotSign: the file is there and cannot be used.
+            CannotSign: The file exists but is unusable.
         """
         try:
             document: dict[str, Any] = json.loads(path.read_bytes())
             edge = Edge(document["size"], map(_hashes, document["edge"]))
             if document["format"] != _FORMAT or to_base64(edge.root()) != document["root"]:
-                raise ValueError("its root is not that of its tree")  # noqa: TRY301 -- one sentence
+                raise ValueError("its root hash does not match its tree")  # noqa: TRY301 -- shares the handler below
             return cls(
                 document["origin"],
                 edge,
@@ -113,8 +113,8 @@ class State:
             return None
         except (OSError, ValueError, KeyError, TypeError) as error:
             raise CannotSign(
-                f"The signer's memory {path} cannot be used: {error}. Put it back from a copy, or let the "
-                "signer believe the published checkpoint once:  manage.py signer --adopt"
+                f"Cannot use the signer's state file {path}: {error}. Restore it from a backup, "
+                "or trust the published checkpoint by running this once: manage.py signer --adopt"
             ) from error
 
 
@@ -127,7 +127,7 @@ def _hashes(level: list[str]) -> list[bytes]:
 
 @contextmanager
 def locked_state(path: Path) -> Iterator[None]:
-    """Hold the memory at ``path``: a step of the signer and a recovery must not meet."""
+    """Lock the state file, so that a signer step and a recovery never overlap."""
     path.parent.mkdir(parents=True, exist_ok=True)
     with Path(f"{path}.step").open("a") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -135,9 +135,9 @@ def locked_state(path: Path) -> Iterator[None]:
 
 
 def identity(path: Path) -> tuple[int, int] | None:
-    """Return what changes when the memory is replaced; None if there is none."""
+    """Return a value that changes when the file is replaced, or None if it does not exist."""
     try:
-        about = path.stat()
+        stat = path.stat()
     except FileNotFoundError:
         return None
-    return about.st_ino, about.st_mtime_ns
+    return stat.st_ino, stat.st_mtime_ns

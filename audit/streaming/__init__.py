@@ -1,1 +1,1 @@
-"""Send the sealed entries of the log to those who watch it: a SIEM, a log server, a file (docs/siem.md)."""
+"""Stream sealed audit log entries to a SIEM, syslog server or file (docs/siem.md)."""

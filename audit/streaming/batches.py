@@ -1,6 +1,6 @@
-"""What a destination gets next. Reads leaves, events and checkpoints in short statements; locks nothing.
+"""Build the next batch of records for a destination.
 
-Whoever writes events meets none of this: a destination that hangs holds no transaction open.
+Uses short queries and no locks, so a slow destination never affects code that records events.
 """
 
 import hashlib
@@ -40,19 +40,19 @@ WHERE l.idx >= %(first)s AND l.idx < %(end)s ORDER BY l.idx
 
 
 def present_log() -> tuple[str, int]:
-    """Return the log's name and how many of its entries are under a signed checkpoint."""
+    """Return the current log's name and its number of signed entries."""
     origin = Tree.objects.values_list("origin", flat=True).get()
     return origin, signed_size(origin)
 
 
 def end_of_batch(first: int, signed: int, *, records: int, size: int) -> int | None:
-    """Return the index after the last entry of the batch that begins at ``first``; None if none waits.
+    """Return the exclusive end index of the next batch, or None if no entries are pending.
 
     Args:
-        first: index of its first entry.
-        signed: entries that are signed.
-        records: the most entries.
-        size: the most bytes of entries; one entry may be larger.
+        first: The index of the first entry.
+        signed: The number of signed entries.
+        records: The maximum number of entries.
+        size: The maximum number of bytes. A single entry may exceed it.
     """
     last = min(first + records, signed)
     if first >= last:
@@ -60,66 +60,66 @@ def end_of_batch(first: int, signed: int, *, records: int, size: int) -> int | N
     return int(_rows(_END, first=first, last=last, most=size)[0][0])
 
 
-def batch_of(origin: str, first: int, end: int, wanted: str) -> Batch:
-    """Return the entries from ``first`` up to but not including ``end``.
+def batch_of(origin: str, first: int, end: int, record_format: str) -> Batch:
+    """Return a batch of the entries ``[first, end)``.
 
     Raises:
-        NotDelivered: an entry is no longer the one that was put into the log.
+        TransientDeliveryError: An entry does not match its leaf hash.
     """
     return Batch(
         f"{log_id(origin)}-{first}-{end - 1}",
         origin,
-        list(_records(origin, first, end, wanted)),
+        list(_records(origin, first, end, record_format)),
         enclosed(origin),
     )
 
 
 def enclosed(origin: str) -> str | None:
-    """Return the newest signed checkpoint with its cosignatures."""
+    """Return the latest signed checkpoint with its cosignatures."""
     newest = _newest(origin)
     return bytes(note_of(newest)).decode() if newest else None
 
 
-def enclosed_record(batch: Batch, wanted: str) -> list[Record]:
-    """Return the batch's checkpoint as a record, for destinations that know records only."""
+def enclosed_record(batch: Batch, record_format: str) -> list[Record]:
+    """Return the batch's checkpoint as a record, for transports that send only records."""
     if batch.checkpoint is None:
         return []
     size = int(batch.checkpoint.split("\n", 2)[1])
-    return [checkpoint_record(batch.origin, size, batch.checkpoint, wanted)]
+    return [checkpoint_record(batch.origin, size, batch.checkpoint, record_format)]
 
 
 def _newest(origin: str) -> Checkpoint | None:
     return Checkpoint.objects.filter(origin=origin, size__gt=0).order_by("-size").first()
 
 
-def _records(origin: str, first: int, end: int, wanted: str) -> Iterator[Record]:
+def _records(origin: str, first: int, end: int, record_format: str) -> Iterator[Record]:
     sizes = _covering(origin, first, end)
     for index, event_id, uid, raw, leaf in _rows(_ENTRIES, first=first, end=end):
         size, leaf_hash = sizes[bisect_right(sizes, index)], bytes(leaf).hex()
         if raw is None:
-            yield missing_record(index, leaf_hash, origin, size, wanted)
+            yield missing_record(index, leaf_hash, origin, size, record_format)
             continue
         entry = bytes(raw)
         if hashlib.sha256(b"\x00" + entry).digest() != bytes(leaf):
             raise NotDelivered(
-                f"Entry {index} is not the one that was put into the log: its bytes were changed. Nothing "
-                "is sent from there on."
+                f"Entry {index} was modified after it was added to the log. Streaming is blocked "
+                "at this entry."
             )
         sealed = Sealed(index, event_id, str(uid), entry, leaf_hash, orjson.loads(entry))
-        yield record_of(sealed, origin, size, wanted)
+        yield record_of(sealed, origin, size, record_format)
 
 
 def _covering(origin: str, first: int, end: int) -> Sequence[int]:
-    """Return the checkpoints' sizes among which is the first one over each entry, rising.
+    """Return ascending checkpoint sizes that include the first checkpoint covering each entry.
 
-    So many sizes above ``first`` always reach beyond ``end``: each entry has at most one of its own.
+    ``end - first`` sizes are enough because there is at most one checkpoint per entry.
     """
-    above = Checkpoint.objects.filter(origin=origin, size__gt=first).order_by("size")
-    return list(above.values_list("size", flat=True)[: end - first])
+    checkpoints = Checkpoint.objects.filter(origin=origin, size__gt=first).order_by("size")
+    return list(checkpoints.values_list("size", flat=True)[: end - first])
 
 
-def _rows(statement: str, **parameters: Any) -> list[Any]:
+def _rows(query: str, **parameters: Any) -> list[Any]:
     with connection.cursor() as cursor:
-        cursor.execute(statement, parameters)
-        found: list[Any] = cursor.fetchall()
-    return found
+        cursor.execute(query, parameters)
+        rows: list[Any] = cursor.fetchall()
+    return rows

@@ -1,17 +1,17 @@
-"""What may be refused about destinations, and what may go wrong on the way to them."""
+"""Errors in configuring streaming destinations and delivering records."""
 
 from typing import ClassVar
 
 
 class StreamingRefused(Exception):
-    """What was asked for cannot be.
+    """A streaming operation is invalid.
 
-    Shaped like the domain's errors, which live above this app.
+    Has the same attributes as the domain errors, which this app cannot import.
 
     Attributes:
-        code: stable word for machines.
-        sentence: for people; says what would do.
-        field: the field at fault, empty when it is none.
+        code: A stable, machine-readable error code.
+        sentence: The human-readable message.
+        field: The invalid field, if any.
     """
 
     code: ClassVar[str] = "invalid"
@@ -23,19 +23,19 @@ class StreamingRefused(Exception):
 
 
 class StreamingNotAllowed(StreamingRefused):
-    """The account administers no destinations."""
+    """The account lacks permission to manage streaming destinations."""
 
     code = "not_permitted"
 
 
 class StreamingWrongMoment(StreamingRefused):
-    """It makes sense, but not now."""
+    """The operation is not allowed in the destination's current state."""
 
     code = "wrong_moment"
 
 
 class DeliveryError(Exception):
-    """Records did not arrive; ``sentence`` says why, for people, without secrets."""
+    """Records were not delivered. ``sentence`` is a human-readable message without secrets."""
 
     def __init__(self, sentence: str) -> None:
         super().__init__(sentence)
@@ -43,10 +43,10 @@ class DeliveryError(Exception):
 
 
 class NotDelivered(DeliveryError):
-    """The destination is in trouble or asks to wait: the same records are sent again later.
+    """The destination is unavailable or throttling. The same records are retried later.
 
     Attributes:
-        wait: seconds that it asked to wait; None when it said nothing.
+        wait: The delay in seconds that the destination requested, if any.
     """
 
     def __init__(self, sentence: str, *, wait: float | None = None) -> None:
@@ -55,4 +55,4 @@ class NotDelivered(DeliveryError):
 
 
 class RecordsRefused(DeliveryError):
-    """The destination took the call and refuses these very records."""
+    """The destination rejected these specific records."""

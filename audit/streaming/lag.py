@@ -13,12 +13,12 @@ from audit.streaming.models import DeadLetter, Destination
 
 @dataclass(frozen=True)
 class Lag:
-    """How far behind a destination is.
+    """A destination's backlog.
 
     Attributes:
-        entries: signed entries that were not acknowledged yet.
-        seconds: age of the oldest of them; 0 when there is none.
-        dead_letters: entries that it refused for good and that did not arrive since.
+        entries: Signed entries that are not acknowledged yet.
+        seconds: The age of the oldest such entry, or 0.
+        dead_letters: Permanently rejected entries that are still undelivered.
     """
 
     entries: int = 0
@@ -27,14 +27,16 @@ class Lag:
 
 
 def lags(destinations: Collection[Destination]) -> dict[int, Lag]:
-    """Return each destination's lag by its primary key; the same few queries for any number."""
+    """Return each destination's lag by primary key, in a constant number of queries."""
     if not destinations:
         return {}
     origin, signed = present_log()
-    cursors = {each.pk: _cursor(each, origin) for each in destinations}
+    cursors = {destination.pk: _cursor(destination, origin) for destination in destinations}
     waiting = {index for index in cursors.values() if index < signed}
-    since = dict(Leaf.objects.filter(idx__in=waiting).values_list("idx", "event__recorded_at"))
-    dead = dict(
+    recorded_at_by_index = dict(
+        Leaf.objects.filter(idx__in=waiting).values_list("idx", "event__recorded_at")
+    )
+    undelivered = dict(
         DeadLetter.objects.open()
         .filter(destination__in=cursors)
         .order_by()
@@ -42,14 +44,14 @@ def lags(destinations: Collection[Destination]) -> dict[int, Lag]:
         .annotate(Count("pk"))
     )
     now = timezone.now()
-    found = {}
+    lag_by_id = {}
     for pk, index in cursors.items():
-        at = since.get(index)
+        at = recorded_at_by_index.get(index)
         seconds = max((now - at).total_seconds(), 0.0) if at else 0.0
-        found[pk] = Lag(max(signed - index, 0), seconds, dead.get(pk, 0))
-    return found
+        lag_by_id[pk] = Lag(max(signed - index, 0), seconds, undelivered.get(pk, 0))
+    return lag_by_id
 
 
 def _cursor(destination: Destination, origin: str) -> int:
-    is_other = destination.origin not in {"", origin}
-    return 0 if is_other else destination.next_index
+    is_other_log = destination.origin not in {"", origin}
+    return 0 if is_other_log else destination.next_index

@@ -1,4 +1,4 @@
-"""Where the log is sent, how far that has come, and what was refused for good."""
+"""Streaming destinations and their undelivered events."""
 
 from typing import TYPE_CHECKING, Any, Final
 
@@ -28,36 +28,34 @@ CONFIGURED: Final = (
     "certificate_file",
     "key_file",
 )
-"""What an administrator decides. PostgreSQL refuses a change of it that leaves no event."""
+"""The fields that administrators configure. PostgreSQL rejects changes to them without an audit event."""
 
 
 class DestinationKind(models.TextChoices):
-    """How it is reached."""
+    """The transport used for a destination."""
 
     WEBHOOK = "webhook", "Signed webhook"
     SYSLOG = "syslog", "Syslog over TLS"
-    FILE = "file", "File of JSON lines"
+    FILE = "file", "JSON Lines file"
 
 
 class RecordFormat(models.TextChoices):
-    """What a record looks like."""
+    """The format of streamed records."""
 
-    GATEHOUSE = "gatehouse", "Gatehouse: the entry byte for byte"
+    GATEHOUSE = "gatehouse", "Gatehouse (exact log entry)"
     OCSF = "ocsf", "OCSF 1.8"
 
 
 class BodyLayout(models.TextChoices):
-    """How a webhook's body holds the records."""
+    """How records are arranged in a webhook body."""
 
     MESSAGE = "message", "One JSON message with a list of records"
-    LINES = "lines", "A record on each line (NDJSON)"
+    LINES = "lines", "One record per line (NDJSON)"
 
 
 class DestinationQuerySet(models.QuerySet["Destination"]):
-    """Reads of destinations."""
-
     def due(self, now: "datetime") -> "DestinationQuerySet":
-        """Return those that may be called now and that nobody is busy with."""
+        """Return the unleased destinations that are due for delivery."""
         return self.filter(
             unleased(now),
             Q(not_before=None) | Q(not_before__lte=now) | Q(test_asked_at__isnull=False),
@@ -65,20 +63,19 @@ class DestinationQuerySet(models.QuerySet["Destination"]):
 
 
 class Destination(models.Model):
-    """A place that gets every sealed entry, in the order of the log, at least once.
+    """A destination that receives every sealed entry in order, at least once.
 
     Attributes:
-        origin: the log whose entries were sent last; another one begins at its first entry.
-        next_index: the cursor: every entry below it was acknowledged, or is a dead letter.
-        sending_until: end of the batch that was begun, so that a repeated batch is the same one; None
-            between two batches.
-        tries: how often the one record at the cursor was refused.
-        refused_in_row: dead letters since a record was last taken.
-        failures: calls in a row that came to nothing.
-        not_before: when it may be called again.
-        trouble: why the last call came to nothing; empty if it did not.
-        paused_because: why nothing is sent.
-        test_asked_at: since when a test record waits to be sent; ``test_result`` says what came of it.
+        origin: The log being streamed. A new log is streamed from its first entry.
+        next_index: The cursor. Earlier entries are acknowledged or stored as undelivered.
+        sending_until: The end of the current batch, so that a retry sends the same batch.
+        tries: How often the record at the cursor was rejected.
+        refused_in_row: Consecutive records that were permanently rejected.
+        failures: Consecutive failed requests.
+        not_before: The earliest time of the next attempt.
+        trouble: The last error message, or empty after a success.
+        paused_because: The reason for pausing.
+        test_asked_at: When a pending test record was requested. See ``test_result``.
     """
 
     name = models.CharField(
@@ -149,7 +146,7 @@ class Destination(models.Model):
 
     @property
     def place(self) -> str:
-        """Where it is, without the part of an address that may be a secret."""
+        """The destination's location, without the URL path, which may contain a secret."""
         if self.kind == DestinationKind.WEBHOOK:
             scheme, _, rest = self.url.partition("://")
             return f"{scheme}://{rest.partition('/')[0]}"
@@ -160,44 +157,39 @@ class Destination(models.Model):
 
     @property
     def is_busy(self) -> bool:
-        """Whether a streamer sends to it now."""
+        """Whether a streamer is currently sending to this destination."""
         return self.lease_until is not None and self.lease_until > timezone.now()
 
     @property
     def audit_stream(self) -> str:
-        """The stream of its events."""
         return f"log-destination/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         return {"type": "log-destination", "id": self.pk, "label": str(self)}
 
     @property
     def audit_project(self) -> str | None:
-        """None: it belongs to the whole portal."""
         return None
 
 
 class DeadLetterQuerySet(models.QuerySet["DeadLetter"]):
-    """Reads of what was refused."""
-
     def open(self) -> "DeadLetterQuerySet":
-        """Return those that did not arrive since, and that nobody dismissed."""
+        """Return the events that are neither delivered nor dismissed."""
         return self.filter(delivered_at=None, dismissed_at=None)
 
 
 class DeadLetter(models.Model):
-    """An entry that a destination refused for good. It stays in the log; here is only its index.
+    """A reference to an entry that a destination permanently rejected.
 
     Attributes:
-        origin: the log.
-        index: of the leaf.
-        reason: what the destination said the last time.
-        tries: how often it was offered.
-        again_at: since when it waits to be sent again.
-        delivered_at: when it arrived after all.
-        dismissed_at: when somebody decided that the place shall do without it; its event says who, and why.
+        origin: The log's name.
+        index: The leaf index.
+        reason: The destination's latest error message.
+        tries: The number of delivery attempts.
+        again_at: When a resend was requested.
+        delivered_at: When a resend succeeded.
+        dismissed_at: When a user dismissed the entry. The audit event records who and why.
     """
 
     destination = models.ForeignKey(Destination, models.CASCADE, related_name="dead_letters")

@@ -1,7 +1,7 @@
-"""OCSF 1.8 events (schema.ocsf.io), for SIEMs: one per entry, with its place in the log.
+"""Convert log entries to OCSF 1.8 events (schema.ocsf.io) for SIEMs.
 
-Signing in and out is Authentication (3002), giving and taking roles User Access Management (3005), reading
-the log API Activity (6003); everything else changes a thing: Entity Management (3004).
+Sign-ins map to Authentication (3002), role changes to User Access Management (3005), log reads to
+API Activity (6003), and all other events to Entity Management (3004).
 """
 
 from datetime import datetime
@@ -24,7 +24,7 @@ _NAMES: Final = {
 }
 _OTHER: Final = 99
 _CLASS: Final = {
-    # type: class, activity, its name
+    # Event type: (class ID, activity ID, activity name)
     "catalog.signed_in": (AUTHENTICATION, 1, "Logon"),
     "catalog.sign_in_failed": (AUTHENTICATION, 1, "Logon"),
     "catalog.signed_out": (AUTHENTICATION, 2, "Logoff"),
@@ -50,9 +50,9 @@ _USER_TYPE: Final = {"person": 1, "service": 99, "system": 3}
 def ocsf(sealed: Sealed) -> dict[str, Any]:
     """Return the entry as an OCSF event."""
     body = sealed.body
-    kind = str(body["type"])
-    number, activity, verb = _class_of(kind)
-    name, category, category_name = _NAMES[number]
+    event_type = str(body["type"])
+    class_uid, activity, activity_name = _class_of(event_type)
+    name, category, category_name = _NAMES[class_uid]
     outcome = body.get("outcome", "success")
     status, status_name = _STATUS.get(outcome, (_OTHER, "Other"))
     severity, severity_name = _SEVERITY.get(outcome, (2, "Low"))
@@ -62,16 +62,16 @@ def ocsf(sealed: Sealed) -> dict[str, Any]:
     }
     event = {
         "activity_id": activity,
-        "activity_name": verb,
+        "activity_name": activity_name,
         "actor": {"user": actor},
         "category_name": category_name,
         "category_uid": category,
         "class_name": name,
-        "class_uid": number,
-        "message": kind,
+        "class_uid": class_uid,
+        "message": event_type,
         "metadata": {
             "correlation_uid": sealed.entry["s"],
-            "event_code": kind,
+            "event_code": event_type,
             "log_name": "audit",
             "product": _PRODUCT,
             "sequence": sealed.entry["seq"],
@@ -83,8 +83,8 @@ def ocsf(sealed: Sealed) -> dict[str, Any]:
         "status": status_name,
         "status_id": status,
         "time": _milliseconds(sealed.entry["at"]),
-        "type_name": f"{name}: {verb}",
-        "type_uid": number * 100 + activity,
+        "type_name": f"{name}: {activity_name}",
+        "type_uid": class_uid * 100 + activity,
         "unmapped": {
             "leaf_hash": sealed.leaf_hash,
             "leaf_index": sealed.index,
@@ -92,32 +92,32 @@ def ocsf(sealed: Sealed) -> dict[str, Any]:
             "project": body.get("project"),
         },
     }
-    return event | _about(number, body, actor)
+    return event | _about(class_uid, body, actor)
 
 
-def _class_of(kind: str) -> tuple[int, int, str]:
-    if kind in _CLASS:
-        return _CLASS[kind]
-    for ending, activity, verb in _VERBS:
-        if kind.endswith(ending):
-            return ENTITY_MANAGEMENT, activity, verb
+def _class_of(event_type: str) -> tuple[int, int, str]:
+    if event_type in _CLASS:
+        return _CLASS[event_type]
+    for suffix, activity, activity_name in _VERBS:
+        if event_type.endswith(suffix):
+            return ENTITY_MANAGEMENT, activity, activity_name
     return ENTITY_MANAGEMENT, 3, "Update"
 
 
-def _about(number: int, body: Any, actor: dict[str, Any]) -> dict[str, Any]:
-    thing = body.get("object") or {}
+def _about(class_uid: int, body: Any, actor: dict[str, Any]) -> dict[str, Any]:
+    target = body.get("object") or {}
     entity = {
-        "name": str(thing.get("label", "")),
-        "type": str(thing.get("type", "")),
-        "uid": str(thing.get("id", "")),
+        "name": str(target.get("label", "")),
+        "type": str(target.get("type", "")),
+        "uid": str(target.get("id", "")),
     }
-    if number == AUTHENTICATION:
+    if class_uid == AUTHENTICATION:
         return {"user": actor, "service": {"name": "Gatehouse"}}
-    if number == USER_ACCESS:
+    if class_uid == USER_ACCESS:
         data = body.get("data") or {}
-        user = {"uid": str(data.get("member") or thing.get("id", ""))}
+        user = {"uid": str(data.get("member") or target.get("id", ""))}
         return {"privileges": [str(data.get("role", ""))], "user": user}
-    if number == API_ACTIVITY:
+    if class_uid == API_ACTIVITY:
         endpoint = {"name": "Gatehouse"}
         return {
             "api": {"operation": str(body["type"])},
@@ -129,5 +129,5 @@ def _about(number: int, body: Any, actor: dict[str, Any]) -> dict[str, Any]:
 
 def _milliseconds(at: str) -> int:
     """Return the POSIX milliseconds of ``2026-11-20T12:00:00.123456Z``."""
-    moment = datetime.fromisoformat(at[:26] + "+00:00")
-    return round(moment.timestamp() * 1000)
+    timestamp = datetime.fromisoformat(at[:26] + "+00:00")
+    return round(timestamp.timestamp() * 1000)

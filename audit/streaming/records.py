@@ -1,6 +1,6 @@
-"""What is sent: one JSON object for each entry, with its place in the log.
+"""Streamed records: one JSON object per entry, with its position in the log.
 
-The bytes of a record depend on the log alone: sent again, it is the same record under the same id.
+A record depends only on the log, so a resent record has the same bytes and ID.
 """
 
 import hashlib
@@ -23,15 +23,15 @@ _TEST: Final = "audit.test_record"
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """One JSON object on its way.
+    """A serialized record.
 
     Attributes:
-        id: stays the same however often it is sent; receivers drop what they have.
-        index: of the leaf; None for what is no entry.
-        kind: the event's type.
-        at: when it happened, as in the entry: RFC 3339 in UTC with microseconds.
+        id: A stable ID that receivers can use to deduplicate.
+        index: The leaf index, or None if the record is not a log entry.
+        kind: The event type.
+        at: The event time in RFC 3339 format, in UTC with microseconds.
         outcome: ``success``, ``failure``, ``denied`` or ``error``.
-        line: the object, without a line's end.
+        line: The JSON object, without a trailing newline.
     """
 
     id: str
@@ -44,13 +44,13 @@ class Record:
 
 @dataclass(frozen=True)
 class Batch:
-    """Records that are sent in one go.
+    """Records that are sent together.
 
     Attributes:
-        id: the same for the same entries.
-        origin: the log's name.
-        records: in the order of the log.
-        checkpoint: the newest signed one with its cosignatures; whoever keeps it is an informal witness.
+        id: A stable ID for this range of entries.
+        origin: The log's name.
+        records: The records, in log order.
+        checkpoint: The latest signed checkpoint with its cosignatures.
     """
 
     id: str
@@ -60,43 +60,45 @@ class Batch:
 
 
 def log_id(origin: str) -> str:
-    """Return what stands for the log in ids: 16 hexadecimal digits of the SHA-256 of its name."""
+    """Return the log's ID prefix: the first 16 hexadecimal digits of its name's SHA-256 hash."""
     return hashlib.sha256(origin.encode()).hexdigest()[:16]
 
 
-def record_of(sealed: Sealed, origin: str, checkpoint_size: int, wanted: str) -> Record:
-    """Return an entry's record.
+def record_of(sealed: Sealed, origin: str, checkpoint_size: int, record_format: str) -> Record:
+    """Build the record for an entry.
 
     Args:
-        sealed: the entry.
-        origin: the log's name.
-        checkpoint_size: of the first signed checkpoint that covers the entry.
-        wanted: a ``RecordFormat``.
+        sealed: The entry.
+        origin: The log's name.
+        checkpoint_size: The size of the first signed checkpoint that covers the entry.
+        record_format: A ``RecordFormat`` value.
     """
-    identity = f"{log_id(origin)}-{sealed.index}"
-    place = {
-        "id": identity,
+    record_id = f"{log_id(origin)}-{sealed.index}"
+    position = {
+        "id": record_id,
         "origin": origin,
         "leaf_index": sealed.index,
         "leaf_hash": sealed.leaf_hash,
         "checkpoint_size": checkpoint_size,
     }
-    if wanted == RecordFormat.OCSF:
+    if record_format == RecordFormat.OCSF:
         event = ocsf(sealed)
-        event["unmapped"] |= place
+        event["unmapped"] |= position
         line = orjson.dumps(event)
     else:
-        # The entry byte for byte, so that whoever has the record can hash it again.
-        line = orjson.dumps(place)[:-1] + b',"entry":' + sealed.raw + b"}"
+        # Embed the exact entry bytes, so that receivers can recompute the hash.
+        line = orjson.dumps(position)[:-1] + b',"entry":' + sealed.raw + b"}"
     body = sealed.body
     outcome = str(body.get("outcome", "success"))
-    return Record(identity, sealed.index, str(body["type"]), str(sealed.entry["at"]), outcome, line)
+    return Record(
+        record_id, sealed.index, str(body["type"]), str(sealed.entry["at"]), outcome, line
+    )
 
 
 def missing_record(
-    index: int, leaf_hash: str, origin: str, checkpoint_size: int, wanted: str
+    index: int, leaf_hash: str, origin: str, checkpoint_size: int, record_format: str
 ) -> Record:
-    """Return the record of an entry whose bytes are gone: its place, so that no index is missing."""
+    """Build a placeholder record for a missing entry, so that the indexes have no gaps."""
     facts = {
         "origin": origin,
         "leaf_index": index,
@@ -104,42 +106,49 @@ def missing_record(
         "checkpoint_size": checkpoint_size,
         "entry": None,
     }
-    return _other(f"{log_id(origin)}-{index}", _MISSING, facts, wanted, index=index)
+    return _other(f"{log_id(origin)}-{index}", _MISSING, facts, record_format, index=index)
 
 
-def checkpoint_record(origin: str, size: int, note: str, wanted: str) -> Record:
-    """Return the record that carries a signed checkpoint; with more cosignatures it is another record."""
+def checkpoint_record(origin: str, size: int, note: str, record_format: str) -> Record:
+    """Build a record for a signed checkpoint. Its ID changes when cosignatures are added."""
     facts = {"origin": origin, "checkpoint_size": size, "checkpoint": note}
     fingerprint = hashlib.sha256(note.encode()).hexdigest()[:16]
-    return _other(f"{log_id(origin)}-checkpoint-{size}-{fingerprint}", _CHECKPOINT, facts, wanted)
+    return _other(
+        f"{log_id(origin)}-checkpoint-{size}-{fingerprint}", _CHECKPOINT, facts, record_format
+    )
 
 
-def test_record(identity: str, origin: str, wanted: str) -> Record:
-    """Return a record that is no entry of the log and says so."""
+def test_record(record_id: str, origin: str, record_format: str) -> Record:
+    """Build a record that is marked as a test."""
     facts = {
         "test": True,
         "origin": origin,
         "leaf_index": None,
         "leaf_hash": None,
         "checkpoint_size": None,
-        "message": "A test record of Gatehouse. It is not in the audit log.",
+        "message": "This is a test record from Gatehouse. It is not part of the audit log.",
     }
-    return _other(identity, _TEST, facts, wanted)
+    return _other(record_id, _TEST, facts, record_format)
 
 
 def _other(
-    identity: str, kind: str, facts: dict[str, Any], wanted: str, *, index: int | None = None
+    record_id: str,
+    kind: str,
+    facts: dict[str, Any],
+    record_format: str,
+    *,
+    index: int | None = None,
 ) -> Record:
     now = datetime.now(UTC)
     at = now.strftime("%Y-%m-%dT%H:%M:%S.%fZ")
-    document: dict[str, Any] = {"id": identity, "type": kind, **facts}
-    if wanted == RecordFormat.OCSF:
+    document: dict[str, Any] = {"id": record_id, "type": kind, **facts}
+    if record_format == RecordFormat.OCSF:
         document = _base_event(document, round(now.timestamp() * 1000))
-    return Record(identity, index, kind, at, "success", orjson.dumps(document))
+    return Record(record_id, index, kind, at, "success", orjson.dumps(document))
 
 
 def _base_event(document: dict[str, Any], milliseconds: int) -> dict[str, Any]:
-    """Return OCSF's Base Event (class 0) with activity Other, for what has no class."""
+    """Return an OCSF Base Event (class 0, activity Other) for a record without a class."""
     return {
         "activity_id": 99,
         "activity_name": "Other",

@@ -1,7 +1,7 @@
-"""Send what a destination lacks: take the lease, send a batch, move the cursor, again.
+"""Deliver pending entries to a destination: acquire the lease, send batches and advance the cursor.
 
-The cursor moves only after the destination acknowledged. Whoever dies between the two leaves the cursor
-where it was: the next one sends the same batch, under the same ids (at least once).
+The cursor advances only after an acknowledgment. After a crash, the next streamer sends the same
+batch with the same IDs, so delivery is at least once.
 """
 
 from datetime import timedelta
@@ -27,18 +27,18 @@ from common.leases import Lease, LeaseLost, unique_holder
 from common.retries import backoff, jitter
 
 LEASE: Final = timedelta(seconds=90)
-"""Longer than any batch takes: connecting, writing and reading each have their few seconds."""
+"""Longer than the connect, write and read timeouts of one batch."""
 ROUNDS: Final = 50
-"""Batches under one lease; then others have their turn."""
+"""Limited so that other destinations get a turn."""
 FIRST_PAUSE: Final = 2.0
 LONGEST_PAUSE: Final = 300.0
-"""Seconds. Pauses double from the first to the longest, less up to a half by chance."""
+"""The backoff doubles up to this limit. Jitter reduces it by up to half."""
 TRIES: Final = 3
-"""How often one record is offered before it becomes a dead letter."""
+"""Attempts before a rejected record is stored as undelivered."""
 MOST_REFUSED_IN_ROW: Final = 20
-"""So many dead letters without a record that was taken say that not the records are at fault."""
+"""This many consecutive rejections indicate a configuration problem."""
 STANDS_STILL: Final = (
-    "it refused {count} entries in a row; something is wrong with its set-up and not with them"
+    "the destination rejected {count} entries in a row, which indicates a configuration problem"
 )
 
 TRANSPORTS: Final[dict[str, Transport]] = {
@@ -51,37 +51,34 @@ log = structlog.get_logger(__name__)
 
 
 def serve(destination_id: int, *, worker: str) -> bool:
-    """Send what the destination lacks, unless another streamer does.
+    """Send pending entries to a destination and return whether anything was attempted.
 
     Args:
-        destination_id: of the row.
-        worker: who works, for the lease.
-
-    Returns:
-        Whether anything was tried.
+        destination_id: The destination's primary key.
+        worker: The name of the lease holder.
 
     Raises:
-        DatabaseError: the database does not answer; the lease runs out by itself.
+        DatabaseError: The database is unavailable. The lease expires automatically.
     """
     claimed = claim(destination_id, worker=worker)
     if claimed is None:
         return False
-    turn = Turn(claimed)
-    tried = False
+    session = Turn(claimed)
+    attempted = False
     try:
         for _ in range(ROUNDS):
-            if not turn.step():
+            if not session.step():
                 break
-            tried = True
-        turn.release()
+            attempted = True
+        session.release()
     except LeaseLost:
         log.warning("stream_lease_lost", destination=destination_id)
-    return tried
+    return attempted
 
 
 @transaction.atomic(durable=True)
 def claim(destination_id: int, *, worker: str) -> Destination | None:
-    """Take the lease of a destination; None when another holds it or it is not due."""
+    """Lease and return a destination, or return None if it is already leased or not due."""
     due = Destination.objects.due(timezone.now()).select_for_update(skip_locked=True)
     claimed = due.filter(pk=destination_id).first()
     if claimed is None:
@@ -91,42 +88,46 @@ def claim(destination_id: int, *, worker: str) -> Destination | None:
 
 
 class Turn:
-    """One streamer's time with one destination. No transaction is open while anything is sent."""
+    """Delivers to one destination under a lease. No transaction is open while sending."""
 
     def __init__(self, destination: Destination) -> None:
         self._lease = Lease(destination, LEASE)
         self._at = destination
 
     def step(self) -> bool:
-        """Send one batch, one record again, or one test record; False when there is nothing to do now.
+        """Send one batch, resent record or test record. Return False if there is nothing to send now.
 
         Raises:
-            LeaseLost: another streamer sends to it, or it is gone.
+            LeaseLost: Another streamer took over, or the destination was deleted.
         """
         self._renew()
-        at = self._at
-        if at.test_asked_at:
+        destination = self._at
+        if destination.test_asked_at:
             self._test()
             return True
-        if at.is_paused or (at.not_before and at.not_before > timezone.now()):
+        if destination.is_paused or (
+            destination.not_before and destination.not_before > timezone.now()
+        ):
             return False
-        again = at.dead_letters.open().exclude(again_at=None).order_by("again_at").first()
-        if again:
-            return self._again(again)
+        to_resend = (
+            destination.dead_letters.open().exclude(again_at=None).order_by("again_at").first()
+        )
+        if to_resend:
+            return self._again(to_resend)
         return self._batch()
 
     def release(self) -> None:
-        """Give the lease back."""
+        """Release the lease."""
         self._lease.release()
 
-    # ── the log ──────────────────────────────────────────────────────────────────────────────────
+    # Batches
 
     def _batch(self) -> bool:
-        at, transport = self._at, TRANSPORTS[self._at.kind]
+        destination, transport = self._at, TRANSPORTS[self._at.kind]
         origin, signed = present_log()
-        if at.origin != origin:
+        if destination.origin != origin:
             self._begin_log(origin)
-        first, until = at.next_index, at.sending_until
+        first, until = destination.next_index, destination.sending_until
         if until is None or until > signed:
             until = end_of_batch(
                 first, signed, records=transport.most_records, size=transport.most_bytes
@@ -135,18 +136,18 @@ class Turn:
                 return False
             self._write(sending_until=until)
         try:
-            transport.send(at, batch_of(origin, first, until, at.format))
-        except NotDelivered as trouble:
-            return self._wait(trouble)
-        except RecordsRefused as refusal:
-            return self._narrow(first, until, refusal)
+            transport.send(destination, batch_of(origin, first, until, destination.format))
+        except NotDelivered as error:
+            return self._wait(error)
+        except RecordsRefused as rejection:
+            return self._narrow(first, until, rejection)
         return self._acknowledged(first, until)
 
     def _begin_log(self, origin: str) -> None:
-        """Begin at the first entry of a log that was opened after a restore."""
-        known = self._at.origin
+        """Switch to a log, restarting at its first entry if it replaces another log."""
+        previous_origin = self._at.origin
         changes: dict[str, Any] = {"origin": origin, "sending_until": None, "tries": 0}
-        if known:
+        if previous_origin:
             changes["next_index"] = 0
         self._write(**changes)
 
@@ -158,103 +159,109 @@ class Turn:
             refused_in_row=0,
             **self._healthy(),
         )
-        # In a replay it may take what it refused before.
+        # A replay may deliver entries that were rejected earlier.
         self._at.dead_letters.filter(
             delivered_at=None, origin=self._at.origin, index__gte=first, index__lt=until
         ).update(delivered_at=timezone.now(), again_at=None)
         return True
 
-    def _narrow(self, first: int, until: int, refusal: RecordsRefused) -> bool:
-        """Halve a refused batch until the record at fault is alone; then give it its tries."""
+    def _narrow(self, first: int, until: int, rejection: RecordsRefused) -> bool:
+        """Halve a rejected batch until one record remains, then retry that record."""
         if until - first > 1:
             self._write(sending_until=first + (until - first) // 2)
             return True
         if self._at.tries + 1 < TRIES:
             self._write(tries=self._at.tries + 1)
-            return self._wait(NotDelivered(refusal.sentence))
-        self._give_up(first, refusal.sentence)
+            return self._wait(NotDelivered(rejection.sentence))
+        self._give_up(first, rejection.sentence)
         return not self._at.is_paused
 
     @transaction.atomic(durable=True)
     def _give_up(self, index: int, reason: str) -> None:
-        """Put the record at the cursor aside and go on behind it; stand still if it was one of many."""
-        at = self._lease.lock()
+        """Store the record as undelivered and skip it. Pause after too many consecutive rejections."""
+        destination = self._lease.lock()
         event = Event.objects.filter(leaf__idx=index).first()
         kind = event.type if event else ""
-        # What tells of a refusal may be refused as well: to tell of that would have no end.
-        is_told = kind != StreamEvent.RECORD_REFUSED
+        # Do not record the rejection of a rejection event, which would loop forever.
+        should_record = kind != StreamEvent.RECORD_REFUSED
         DeadLetter.objects.update_or_create(
-            destination=at,
-            origin=at.origin,
+            destination=destination,
+            origin=destination.origin,
             index=index,
             defaults={
-                "event_type": kind, "reason": reason, "tries": at.tries + 1,
+                "event_type": kind, "reason": reason, "tries": destination.tries + 1,
                 "refused_at": timezone.now(), "again_at": None, "delivered_at": None,
-                # Refused again is news, also about what somebody dismissed.
-                **({"dismissed_at": None} if is_told else {}),
+                # A new rejection reopens a dismissed event.
+                **({"dismissed_at": None} if should_record else {}),
             },
         )  # fmt: skip
-        if is_told:
+        if should_record:
             record(
                 StreamEvent.RECORD_REFUSED,
-                subject=at,
+                subject=destination,
                 by=the_watcher(),
                 outcome="failure",
                 index=index,
                 why=reason,
             )
-        refused = at.refused_in_row + 1
+        rejections = destination.refused_in_row + 1
         self._write(
             next_index=index + 1,
             sending_until=None,
-            refused_in_row=refused,
+            refused_in_row=rejections,
             **self._healthy(),
         )
-        if refused >= MOST_REFUSED_IN_ROW:
-            self._stand_still(at, STANDS_STILL.format(count=refused))
+        if rejections >= MOST_REFUSED_IN_ROW:
+            self._stand_still(destination, STANDS_STILL.format(count=rejections))
 
-    def _stand_still(self, at: Destination, why: str) -> None:
-        self._write(is_paused=True, paused_because=why, refused_in_row=0)
-        record(StreamEvent.PAUSED, subject=at, by=the_watcher(), outcome="error", why=why)
+    def _stand_still(self, destination: Destination, reason: str) -> None:
+        self._write(is_paused=True, paused_because=reason, refused_in_row=0)
+        record(
+            StreamEvent.PAUSED, subject=destination, by=the_watcher(), outcome="error", why=reason
+        )
 
-    # ── one record ───────────────────────────────────────────────────────────────────────────────
+    # Single records
 
-    def _again(self, letter: DeadLetter) -> bool:
-        at = self._at
+    def _again(self, undelivered: DeadLetter) -> bool:
+        destination = self._at
         origin, _ = present_log()
-        if letter.origin != origin:
-            letter.again_at = None
-            letter.reason = (
-                f"The entry is in the log {letter.origin}, and the present one is {origin}."
+        if undelivered.origin != origin:
+            undelivered.again_at = None
+            undelivered.reason = (
+                f"The entry belongs to the log {undelivered.origin}, but the current log is "
+                f"{origin}."
             )
-            letter.save(update_fields=["again_at", "reason"])
+            undelivered.save(update_fields=["again_at", "reason"])
             return True
         try:
-            batch = batch_of(origin, letter.index, letter.index + 1, at.format)
-            TRANSPORTS[at.kind].send(at, batch)
-        except NotDelivered as trouble:
-            return self._wait(trouble)
-        except RecordsRefused as refusal:
-            letter.again_at, letter.reason = None, refusal.sentence
-            letter.tries += 1
-            letter.save(update_fields=["again_at", "reason", "tries"])
+            batch = batch_of(origin, undelivered.index, undelivered.index + 1, destination.format)
+            TRANSPORTS[destination.kind].send(destination, batch)
+        except NotDelivered as error:
+            return self._wait(error)
+        except RecordsRefused as rejection:
+            undelivered.again_at, undelivered.reason = None, rejection.sentence
+            undelivered.tries += 1
+            undelivered.save(update_fields=["again_at", "reason", "tries"])
             return True
-        letter.again_at, letter.delivered_at = None, timezone.now()
-        letter.save(update_fields=["again_at", "delivered_at"])
-        self._write(delivered=at.delivered + 1, **self._healthy())
+        undelivered.again_at, undelivered.delivered_at = None, timezone.now()
+        undelivered.save(update_fields=["again_at", "delivered_at"])
+        self._write(delivered=destination.delivered + 1, **self._healthy())
         return True
 
     def _test(self) -> None:
-        at = self._at
-        asked = at.test_asked_at
+        destination = self._at
+        requested_at = destination.test_asked_at
         origin, _ = present_log()
-        identity = f"test-{at.pk}-{asked:%Y%m%d%H%M%S%f}"
+        record_id = f"test-{destination.pk}-{requested_at:%Y%m%d%H%M%S%f}"
         batch = Batch(
-            identity, origin, [test_record(identity, origin, at.format)], enclosed(origin)
+            record_id,
+            origin,
+            [test_record(record_id, origin, destination.format)],
+            enclosed(origin),
         )
-        succeeded, result = True, "It took the test record."
+        succeeded, result = True, "The destination accepted the test record."
         try:
-            TRANSPORTS[at.kind].send(at, batch)
+            TRANSPORTS[destination.kind].send(destination, batch)
         except (NotDelivered, RecordsRefused) as error:
             succeeded, result = False, error.sentence
         changes: dict[str, Any] = self._healthy() if succeeded else {}
@@ -267,15 +274,15 @@ class Turn:
             **changes,
         )
 
-    # ── the row ──────────────────────────────────────────────────────────────────────────────────
+    # Destination state
 
-    def _wait(self, trouble: NotDelivered) -> bool:
-        """Try later: when the destination asked for it, else after a pause that grows. Never before."""
+    def _wait(self, error: NotDelivered) -> bool:
+        """Schedule a retry after the requested delay, or with exponential backoff."""
         failures = self._at.failures + 1
-        seconds = pause_after(failures) if trouble.wait is None else trouble.wait
+        seconds = pause_after(failures) if error.wait is None else error.wait
         self._write(
             failures=failures,
-            trouble=trouble.sentence,
+            trouble=error.sentence,
             not_before=timezone.now() + timedelta(seconds=seconds),
         )
         log.warning("stream_waits", destination=self._at.pk, failures=failures, seconds=seconds)
@@ -291,7 +298,7 @@ class Turn:
         }
 
     def _renew(self) -> None:
-        """Keep the lease, and see what administrators changed since."""
+        """Renew the lease and reload the destination's configuration."""
         self._lease.renew()
         self._at = Destination.objects.get(pk=self._at.pk)
 
@@ -302,5 +309,5 @@ class Turn:
 
 
 def pause_after(failures: int) -> float:
-    """Return the seconds to wait after so many failures in a row."""
+    """Return the backoff in seconds after this many consecutive failures."""
     return jitter(backoff(failures, initial=FIRST_PAUSE, maximum=LONGEST_PAUSE))

@@ -1,7 +1,7 @@
-"""The streamer's loop: every second, one thread for each destination that is due.
+"""The streamer's main loop, which starts a thread for each due destination every second.
 
-A process of its own, beside the workers: a destination that hangs keeps a thread of this one busy and
-nobody's deployment, and the log goes on to be sent while the broker is away.
+It runs separately from the Celery workers, so a slow destination cannot delay deployments and
+streaming continues while the broker is down.
 """
 
 import logging
@@ -20,19 +20,18 @@ from audit.streaming.models import Destination
 from audit.streaming.sending import serve
 
 INTERVAL: Final = 1.0
-"""Seconds between two looks."""
 MOST_DESTINATIONS: Final = 16
-"""Destinations that may be configured, and threads: no destination waits for another."""
+"""Also the number of threads, so that no destination waits for another."""
 
 log = logging.getLogger("gatehouse.streamer")
 
 
 @dataclass
 class Streamer:
-    """Goes round until it is told to stop; outlives every loss of database and network.
+    """Streams until stopped, retrying after database and network errors.
 
     Attributes:
-        stopping: set to let it end; what is being sent is finished or given up after its time.
+        stopping: Set to stop. Requests in progress finish or time out.
     """
 
     stopping: threading.Event = field(default_factory=threading.Event)
@@ -40,17 +39,17 @@ class Streamer:
     _busy: dict[int, Future[bool]] = field(default_factory=dict)
 
     def run(self) -> None:
-        """Go round every second."""
+        """Poll for due destinations every second."""
         with ThreadPoolExecutor(MOST_DESTINATIONS, thread_name_prefix="stream") as threads:
             while not self.stopping.is_set():
                 try:
                     self._round(threads)
                 except DatabaseError as error:
-                    log.warning("The database does not answer as it should: %s", str(error).strip())
+                    log.warning("Database error: %s", str(error).strip())
                 self.stopping.wait(INTERVAL)
 
     def once(self) -> None:
-        """Send what every destination lacks now, one after the other."""
+        """Deliver all pending entries, one destination at a time."""
         for pk in self._due():
             self._serve(pk)
 
@@ -68,17 +67,17 @@ class Streamer:
         try:
             return self._serve(pk)
         except DatabaseError as error:
-            log.warning("Destination %s waits for the database: %s", pk, str(error).strip())
+            log.warning("Destination %s: database error: %s", pk, str(error).strip())
             return False
-        except Exception:  # one destination must not stop the others; it is due again
-            log.exception("Destination %s: what it lacks could not be sent", pk)
+        except Exception:  # one destination must not stop the others; it is retried later
+            log.exception("Destination %s: delivery failed", pk)
             return False
         finally:
             connection.close()
 
     def _serve(self, pk: int) -> bool:
         with coming_from(Origin("worker")):
-            tried = serve(pk, worker=self._name)
-            while tried and not self.stopping.is_set():
-                tried = serve(pk, worker=self._name)
-            return tried
+            attempted = serve(pk, worker=self._name)
+            while attempted and not self.stopping.is_set():
+                attempted = serve(pk, worker=self._name)
+            return attempted

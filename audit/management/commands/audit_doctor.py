@@ -1,4 +1,4 @@
-"""``manage.py audit_doctor`` says whether the audit log is protected as it claims to be."""
+"""``manage.py audit_doctor`` checks the audit log's database protections."""
 
 import json
 from argparse import ArgumentParser
@@ -10,16 +10,14 @@ from audit.doctor.examine import examine
 
 
 class Command(BaseCommand):
-    """Exit status 0: all is well; 1: something is not."""
+    """Exits with status 0 if all checks pass, and 1 otherwise."""
 
-    help = "Check roles, privileges, triggers, settings and numbers of the audit log."
+    help = "Check the audit log's roles, privileges, triggers, settings and sequence numbers."
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        """Say what may be asked for."""
-        parser.add_argument("--json", action="store_true", help="write one JSON document")
+        parser.add_argument("--json", action="store_true", help="print the results as JSON")
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Say what was found, one sentence per check."""
         findings = examine()
         ok = all(finding.ok for finding in findings)
         if options["json"]:

@@ -1,4 +1,4 @@
-"""``manage.py courier`` carries checkpoints to witnesses and to the time-stamp authority."""
+"""``manage.py courier`` submits checkpoints to witnesses and the timestamp authority."""
 
 import logging
 import signal
@@ -17,18 +17,16 @@ from audit.witness.trust import NoPolicy, witness_policy
 class Command(BaseCommand):
     """Runs until SIGTERM or SIGINT."""
 
-    help = "Carry checkpoints to the witnesses of WITNESS_POLICY_FILE and to TIMESTAMP_URL."
+    help = "Submit checkpoints to the witnesses in WITNESS_POLICY_FILE and to TIMESTAMP_URL."
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        """Say what may be asked for."""
-        parser.add_argument("--once", action="store_true", help="go round once, then end")
+        parser.add_argument("--once", action="store_true", help="run once and exit")
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Go round."""
         logging.basicConfig(stream=sys.stdout, format="%(levelname)s %(message)s")
         if not settings.DATABASE_SIGNER_URL:
             raise CommandError(
-                "Set DATABASE_SIGNER_URL: the role that may keep what witnesses answer."
+                "Set DATABASE_SIGNER_URL. The signer role is required to store cosignatures."
             )
         try:
             policy = witness_policy()

@@ -1,4 +1,4 @@
-"""``manage.py recover_log`` says how the database stands to what was signed, and mends it."""
+"""``manage.py recover_log`` compares the database with the signed log and repairs it."""
 
 from argparse import ArgumentParser
 from typing import Any
@@ -22,33 +22,35 @@ from audit.the_log import the_watcher
 
 
 class Command(BaseCommand):
-    """Runs where the signer runs, with its files, and as the owner: GATEHOUSE_DB_ROLE=owner."""
+    """Run this with access to the signer's files and with GATEHOUSE_DB_ROLE=owner."""
 
-    help = "After a restore: compare the audit log with what was signed; bring it back, or open a new one."
+    help = (
+        "After a restore, compare the database with the signed audit log, then recover the log "
+        "or open a new one."
+    )
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        """Say what may be asked for."""
-        ways = parser.add_mutually_exclusive_group()
-        ways.add_argument(
+        modes = parser.add_mutually_exclusive_group()
+        modes.add_argument(
             "--reimport",
             action="store_true",
-            help="bring lost entries back from the published files",
+            help="import lost entries from the published files",
         )
-        ways.add_argument(
+        modes.add_argument(
             "--open-new",
             action="store_true",
-            help="where that is impossible: open <origin>/<n>, which begins with the last checkpoint",
+            help=(
+                "if importing is impossible, open a new log <origin>/<n> that starts with the "
+                "last checkpoint"
+            ),
         )
         parser.add_argument(
-            "--by", metavar="USERNAME", help="who recovers it; the portal unless told"
+            "--by",
+            metavar="USERNAME",
+            help="the user who recovers the log (default: the system account)",
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Compare, and do what was asked for.
-
-        Raises:
-            CommandError: it could not be done; nothing was changed.
-        """
         try:
             signer = configured()
             with locked_state(signer.state_file), coming_from(Origin("command")):
@@ -59,17 +61,19 @@ class Command(BaseCommand):
     def _recover(self, signer: Signer, options: dict[str, Any]) -> None:
         published = published_by(signer)
         if options["reimport"]:
-            done = reimport(published, by=_actor(options["by"]))
+            result = reimport(published, by=_actor(options["by"]))
             self.stdout.write(
-                f"{done.kept} leaves were as they were signed, {done.imported} entries came back, and "
-                f"{done.requeued} wait for new places. The sequencers go on by themselves."
+                f"{result.kept} leaves matched the signed log, {result.imported} entries were "
+                f"imported and {result.requeued} were queued again. The sequencers resume "
+                "automatically."
             )
         elif options["open_new"]:
             name = signer.key_file.name
             origin = reopen(published, name, signer.state_file, by=_actor(options["by"]))
             self.stdout.write(
-                f"{origin} is open. Its first entry holds the last checkpoint of {published.state.origin}, "
-                "whose files stay. Give the new verifier key (log.vkey) to whoever verifies."
+                f"Opened {origin}. Its first entry contains the last checkpoint of "
+                f"{published.state.origin}, whose files are retained. Give the new verifier key "
+                "(log.vkey) to everyone who verifies the log."
             )
         else:
             self._compare(published)
@@ -81,16 +85,16 @@ class Command(BaseCommand):
         for halt in Halt.objects.order_by("pk"):
             self.stdout.write(f"halted:   {halt.reason}")
         if tree.origin == published.state.origin and tree.size >= published.size:
-            self.stdout.write("The database holds at least as much as was signed.")
+            self.stdout.write("The database contains at least as many entries as were signed.")
         else:
-            self.stdout.write("To bring the lost entries back:  manage.py recover_log --reimport")
+            self.stdout.write("To import the lost entries, run: manage.py recover_log --reimport")
 
 
 def _actor(username: str | None) -> Actor:
     if username is None:
         return the_watcher()
-    found = get_user_model().objects.filter(username=username).first()
-    if found is None:
-        raise CannotRecover(f"There is no account {username}.")
-    actor: Actor = found
+    user = get_user_model().objects.filter(username=username).first()
+    if user is None:
+        raise CannotRecover(f"User {username} does not exist.")
+    actor: Actor = user
     return actor

@@ -1,4 +1,4 @@
-"""``manage.py refused_entries`` lists what the sequencer kept out of the log, and ends the alarm about it."""
+"""``manage.py refused_entries`` lists rejected entries and resolves their alert."""
 
 from argparse import ArgumentParser
 from typing import Any
@@ -13,34 +13,36 @@ from audit.origin import Origin, coming_from
 
 
 class Command(BaseCommand):
-    """Docs/audit-log.md tells what to look for."""
+    """See docs/audit-log.md for how to investigate rejected entries."""
 
-    help = "List the entries that were kept out of the audit log; say what came of them."
+    help = "List the entries that the audit log rejected, or mark them as reviewed."
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        """Say what may be said."""
-        parser.add_argument("--settle", metavar="WHY", help="what was found, and done about it")
-        parser.add_argument("--by", metavar="USERNAME", help="who looked into it")
+        parser.add_argument(
+            "--settle",
+            metavar="REASON",
+            help="mark the entries as reviewed, stating the cause and the action taken",
+        )
+        parser.add_argument("--by", metavar="USERNAME", help="the user who reviewed the entries")
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """List them, or record what came of them.
-
-        Raises:
-            CommandError: there is no such account, or nothing to settle.
-        """
         if options["settle"] is None:
-            found = refused_entries()
-            for refused in found:
-                self.stdout.write(in_words(refused))
-            self.stdout.write(f"{len(found)} refused entries that nobody has looked into.")
+            rejections = refused_entries()
+            for rejection in rejections:
+                self.stdout.write(in_words(rejection))
+            self.stdout.write(f"{len(rejections)} rejected entries need review.")
             return
         by = get_user_model().objects.filter(username=options["by"]).first()
         if by is None:
-            raise CommandError(f"There is no account {options['by']}: say --by USERNAME.")
+            raise CommandError(
+                f"User {options['by']} does not exist. Pass an existing user with --by USERNAME."
+            )
         try:
             with coming_from(Origin("command")):
                 receipts = settle_refused(options["settle"], by=by)
         except NotRecordable as error:
             raise CommandError(error.sentence) from error
         events = ", ".join(str(receipt.uid) for receipt in receipts)
-        self.stdout.write(f"Recorded as event {events}. The alarm ends within a minute.")
+        self.stdout.write(
+            f"Recorded as event {events}. The alert will be resolved within a minute."
+        )

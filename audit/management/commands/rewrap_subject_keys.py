@@ -1,4 +1,4 @@
-"""``manage.py rewrap_subject_keys``: wrap every subject's key with the first secret of PRIVACY_KEY."""
+"""``manage.py rewrap_subject_keys`` re-encrypts subject keys with the first secret in PRIVACY_KEY."""
 
 from typing import Any
 
@@ -8,10 +8,10 @@ from audit.privacy.rewrapping import rewrap
 
 
 class Command(BaseCommand):
-    help = "Wrap the keys of names and free texts with the new PRIVACY_KEY, which stands before the old one."
+    help = "Re-encrypt the keys that protect personal data with the first (newest) secret in PRIVACY_KEY."
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Wrap anew what another secret wrapped; an interrupted run is simply repeated."""
+        """Re-encrypt the keys that use an older secret. Safe to run again after an interruption."""
         self.stdout.write(
-            f"{rewrap()} keys were wrapped anew. The old secret is needed no more, but for backups."
+            f"Re-encrypted {rewrap()} keys. The old secret is now needed only for backups."
         )

@@ -1,4 +1,4 @@
-"""``manage.py sequencer`` puts committed events into the tree until it is stopped."""
+"""``manage.py sequencer`` appends committed events to the Merkle tree."""
 
 from typing import Any
 
@@ -8,9 +8,9 @@ from audit.sequencer.__main__ import main
 
 
 class Command(BaseCommand):
-    """Needs DATABASE_SEQUENCER_URL. Any number may run. ``python -m audit.sequencer`` is the same."""
+    """Same as ``python -m audit.sequencer``. Requires DATABASE_SEQUENCER_URL. Several can run at once."""
 
-    help = "Put committed events of the audit log into its tree, until stopped."
+    help = "Append committed audit events to the Merkle tree until stopped."
     requires_system_checks: list[str] = []
 
     def handle(self, *args: Any, **options: Any) -> None:

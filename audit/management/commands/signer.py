@@ -9,20 +9,19 @@ from audit.signer.__main__ import main
 
 
 class Command(BaseCommand):
-    """Needs DATABASE_SIGNER_URL, SIGNER_KEY_FILE, SIGNER_STATE_FILE and LOG_ROOT.
+    """Same as ``python -m audit.signer``.
 
-    ``python -m audit.signer`` is the same.
+    Requires DATABASE_SIGNER_URL, SIGNER_KEY_FILE, SIGNER_STATE_FILE and LOG_ROOT.
     """
 
-    help = "Sign and publish the audit log's tree, until stopped."
+    help = "Sign and publish audit log checkpoints until stopped."
     requires_system_checks: list[str] = []
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        """Say what may be asked for."""
         parser.add_argument(
             "--adopt",
             action="store_true",
-            help="where the signer's memory is lost, believe the published checkpoint",
+            help="trust the published checkpoint if the signer's state file is lost",
         )
 
     def handle(self, *args: Any, **options: Any) -> None:

@@ -1,4 +1,4 @@
-"""``manage.py signer_key`` makes a key for the signer, or shows the public half of one."""
+"""``manage.py signer_key`` generates a signing key or prints its public key."""
 
 import sys
 from argparse import ArgumentParser
@@ -12,25 +12,23 @@ from audit.tlog.keys import SignatureType, SigningKey
 
 
 class Command(BaseCommand):
-    """Nothing is written anywhere but to standard output."""
+    """Writes only to standard output."""
 
-    help = "Print a new signer key, or with --public the verifier keys of those on standard input."
+    help = "Print a new signing key or, with --public, the verifier keys for the keys on standard input."
     requires_system_checks: list[str] = []
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        """Say what may be asked for."""
-        parser.add_argument("--name", default="", help="of the log; LOG_ORIGIN unless told")
-        parser.add_argument("--ml-dsa", action="store_true", help="a key that cosigns, ML-DSA-44")
+        parser.add_argument("--name", default="", help="the log's name (default: LOG_ORIGIN)")
         parser.add_argument(
-            "--public", action="store_true", help="read keys, print their public half"
+            "--ml-dsa", action="store_true", help="generate an ML-DSA-44 cosigning key"
+        )
+        parser.add_argument(
+            "--public",
+            action="store_true",
+            help="read private keys from standard input and print their public keys",
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Print.
-
-        Raises:
-            CommandError: that is no name, or no key.
-        """
         kind = SignatureType.ML_DSA_44_COSIGNATURE if options["ml_dsa"] else SignatureType.ED25519
         try:
             if options["public"]:

@@ -14,16 +14,12 @@ from audit.streaming.streamer import Streamer
 class Command(BaseCommand):
     """Runs until SIGTERM or SIGINT."""
 
-    help = (
-        "Send the sealed entries of the audit log to the destinations that administrators set up."
-    )
+    help = "Send sealed audit log entries to the configured streaming destinations."
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        """Say what may be asked for."""
-        parser.add_argument("--once", action="store_true", help="send what is missing, then end")
+        parser.add_argument("--once", action="store_true", help="send pending entries and exit")
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Go round."""
         logging.basicConfig(stream=sys.stdout, format="%(levelname)s %(message)s")
         streamer = Streamer()
         if options["once"]:

@@ -1,1 +1,1 @@
-"""How records reach a destination: one file for each kind."""
+"""Transports for streaming destinations, one module per kind."""

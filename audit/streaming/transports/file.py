@@ -1,8 +1,7 @@
-"""Append to a file of JSON lines; it is acknowledged when the disk has it.
+"""Append records to a JSON Lines file. A batch is acknowledged once it is synced to disk.
 
-The file is opened by its name for every batch, so that it may be rotated at any moment, and is only ever
-appended to. What a crash tore off is ended with a line's end and comes once more as a whole: a reader skips
-the line that is no JSON.
+The file is reopened for each batch, so it can be rotated at any time. A line truncated by a crash
+is terminated and then written again in full, so readers should skip invalid lines.
 """
 
 import fcntl
@@ -21,13 +20,12 @@ from audit.streaming.records import Batch
 
 
 class JsonLines:
-    """Appends a batch, and the newest checkpoint as its last line."""
+    """Appends each batch followed by the latest checkpoint."""
 
     most_records = 500
     most_bytes = 2 * 1024 * 1024
 
     def send(self, destination: Destination, batch: Batch) -> None:
-        """Append it; see ``Transport``."""
         records = [*batch.records, *enclosed_record(batch, destination.format)]
         lines = b"".join(record.line + b"\n" for record in records)
         path = Path(settings.STREAMING_ROOT) / destination.file_name
@@ -38,18 +36,18 @@ class JsonLines:
             _sync_directory(path.parent)
         except OSError as error:
             raise NotDelivered(
-                f"{destination.file_name} cannot be written: {error.strerror or error}."
+                f"Cannot write {destination.file_name}: {error.strerror or error}."
             ) from error
 
 
 @contextmanager
 def _opened(path: Path) -> Iterator[int]:
-    # O_NOFOLLOW: whoever may write in the directory must not lead us elsewhere. O_NONBLOCK: nor let us wait.
+    # O_NOFOLLOW prevents redirection through a symlink. O_NONBLOCK prevents blocking on a FIFO.
     flags = os.O_RDWR | os.O_APPEND | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
     descriptor = os.open(path, flags, 0o640)
     try:
         if not stat.S_ISREG(os.fstat(descriptor).st_mode):
-            raise OSError(f"{path.name} is no file")
+            raise OSError(f"{path.name} is not a regular file")
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
         yield descriptor
     finally:
@@ -67,7 +65,7 @@ def _append(descriptor: int, lines: bytes) -> None:
 
 
 def _sync_directory(directory: Path) -> None:
-    """Let a file that was just created survive a crash."""
+    """Sync the directory, so that a newly created file survives a crash."""
     descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
     try:
         os.fsync(descriptor)
