@@ -26,8 +26,11 @@ from releases.statement import what_changed
 from releases.states import GRANTED, ChangeRequestState, Verb
 from releases.step import as_read
 
+WORDING_VERSION = 1
+"""Increase it when blocker messages are reworded, so that an upgrade does not report them as new."""
+
 _LOOKED_AT = [
-    "blocking", "rules", "waiting_for", "running", "notices", "dry_run", "dry_run_due_at",
+    "blocking", "blocking_wording", "rules", "waiting_for", "running", "notices", "dry_run", "dry_run_due_at",
     "held_by", "held_until", "check_again_at",
 ]  # fmt: skip
 """The fields that may change while the state, the statement and the policy stay the same."""
@@ -86,14 +89,20 @@ def _stays(change_request: ChangeRequest, evaluation: Evaluation) -> bool:
         case ChangeRequestState.CHECKING:
             return is_same_statement and not evaluation.blocking and evaluation.waits_for_target
         case ChangeRequestState.BLOCKED:
-            blocking = bool(evaluation.blocking)
-            return is_same_statement and blocking and change_request.blocking == evaluation.blocking
+            return is_same_statement and _has_same_blockers(change_request, evaluation.blocking)
         case ChangeRequestState.AWAITING_APPROVAL:
             return is_same_statement and not evaluation.blocking
         case state if state in GRANTED:
             return is_same_statement and evaluation.may_go
         case _:
             return False
+
+
+def _has_same_blockers(change_request: ChangeRequest, blockers: Sequence[str]) -> bool:
+    """Messages stored in an older wording can only be compared by number."""
+    if change_request.blocking_wording != WORDING_VERSION:
+        return 0 < len(blockers) == len(change_request.blocking)
+    return bool(blockers) and change_request.blocking == blockers
 
 
 def _changes(change_request: ChangeRequest, evaluation: Evaluation) -> list[str]:
@@ -148,6 +157,7 @@ def _keep(change_request: ChangeRequest, evaluation: Evaluation) -> None:
     )
     change_request.policy_version = evaluation.policy_version
     change_request.blocking = evaluation.blocking
+    change_request.blocking_wording = WORDING_VERSION
     change_request.rules = rules_as_read(evaluation)
     change_request.waiting_for = evaluation.could_help()
     change_request.running = as_read(evaluation.steps)

@@ -122,6 +122,10 @@ def what_changed(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[st
         for key, label in (requester_labels | _SAID).items()
         if before.get(key) != after.get(key)
     ]
+    if _SAID["standard"] in changed and _binding(before).get("standard") == _binding(after).get(
+        "standard"
+    ):
+        changed.remove(_SAID["standard"])
     if _SAID["gates"] in changed:
         changed.remove(_SAID["gates"])
         changed += _gates_changed(before["gates"], after["gates"])

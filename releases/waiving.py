@@ -26,6 +26,26 @@ _MAX_NAMED: Final = 5
 NEVER_WAIVED: Final = frozenset({KNOWN_AUTHORS})
 """Separation of duties depends on this gate. A policy may allow unknown authors instead."""
 
+_REWORDED_PHRASES: Final = {
+    " serves in ": " is deployed in ",
+    ", the rule is at ": ", the requirement is at ",
+    "; wanted: ": "; required: ",
+    "Nobody measured ": "No value was reported for ",
+    "nothing is known of how it was trained": "it has no training record",
+    "is said to be the commit, and is none": "is not a valid commit hash",
+    "Nobody says from which commit it was made": "No source commit is recorded",
+    "changes that are in no commit": "uncommitted changes",
+    "Nobody says whether the working copy had changes of its own": (
+        "The state of the working copy is not recorded"
+    ),
+    "Nobody says on which data it was trained": "No training data is recorded",
+    ", such as MLflow's own over the first rows": " (MLflow's default covers only the first rows)",
+    "nobody knows whether they say what to install": "its dependencies are unknown",
+    "No file beside the model says what to install": "The model has no file that declares its dependencies",
+    "Nobody says in which image it was trained": "No training image is recorded",
+}
+"""Phrases of 0.2.0's comparison and reproducibility messages in ``Waiver.found``, and their current form."""
+
 
 def with_waivers(
     findings: Sequence[GateFinding],
@@ -115,7 +135,13 @@ def _accepted(waiver: Waiver, finding: GateFinding, past: PastFindings) -> Viola
         return scope.get(_subject(finding), {})
     # The gate cannot be evaluated for the past. The waiver applies while nothing new is visible.
     has_new_reports = any(row.added_at > waiver.waived_at for row in finding.sources)
-    is_unchanged = finding.outcome.sentence == waiver.found or (
+    is_unchanged = finding.outcome.sentence == _update_wording(waiver.found) or (
         finding.outcome.outcome == waiver.outcome and not has_new_reports
     )
     return finding.violations if is_unchanged else {}
+
+
+def _update_wording(message: str) -> str:
+    for old, new in _REWORDED_PHRASES.items():
+        message = message.replace(old, new)
+    return message

@@ -32,11 +32,9 @@ _ERRORS: Final = (RuntimeError, ValueError, TypeError, OverflowError)
 class DoesNotCompile(ValueError):
     """The expression is invalid. The message includes the position, if known."""
 
-    def __init__(
-        self, sentence: str, *, line: int | None = None, column: int | None = None
-    ) -> None:
-        super().__init__(sentence)
-        self.sentence = sentence
+    def __init__(self, message: str, *, line: int | None = None, column: int | None = None) -> None:
+        super().__init__(message)
+        self.sentence = message
         self.line = line
         self.column = column
 
@@ -44,9 +42,9 @@ class DoesNotCompile(ValueError):
 class CouldNotAnswer(Exception):
     """The rule returned neither true nor false. Carries the CEL library's message."""
 
-    def __init__(self, said: str) -> None:
-        super().__init__(said)
-        self.said = said
+    def __init__(self, detail: str) -> None:
+        super().__init__(detail)
+        self.said = detail
 
 
 class NotYesOrNo(CouldNotAnswer):

@@ -61,7 +61,7 @@ def _objections(rule: Licenses, facts: Facts) -> Iterator[tuple[Standing, str, l
 def _what(expression: str, status: Standing) -> str:
     if expression == NOT_STATED:
         return "No license is declared for"
-    return f"{expression} {'is denied' if status == Standing.DENIED else 'is not known'}"
+    return f"{expression} {'is denied' if status == Standing.DENIED else 'is unknown'}"
 
 
 def _named(packages: Sequence[str], count: object) -> str:

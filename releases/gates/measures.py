@@ -15,7 +15,7 @@ class Measure:
 
     Attributes:
         slice: empty for the overall value, otherwise ``attribute=value``.
-        value: None if the tool reported no number; ``said`` is then its raw value.
+        value: None if the tool reported no number; ``raw_value`` then has its text.
         source: a description of the report or system that it came from.
         n: the number of cases, if known.
         dataset: the digest or name of the evaluation data, if known.

@@ -132,6 +132,8 @@ class ChangeRequest(models.Model):
     )
     blocking = models.JSONField(default=list)
     """Messages for the current blockers."""
+    blocking_wording = models.PositiveSmallIntegerField(default=0, db_default=0, editable=False)
+    """The ``WORDING_VERSION`` of the code that wrote ``blocking``; 0 for Gatehouse 0.2.0 and earlier."""
     check_again_at = models.DateTimeField(null=True, blank=True)
     """When to evaluate again: immediately after new evidence, or when something expires."""
     rules = models.JSONField(default=list)

@@ -12,7 +12,7 @@ class StartHold:
 
     Attributes:
         name: the blocker's identifier in the audit log.
-        sentence: a message that gives the reason and how it ends.
+        message: the reason and how it ends.
         until: when it ends automatically; None if a user must end it.
     """
 
@@ -26,9 +26,9 @@ class Reason:
     """A source of blockers: a query, and a function that builds blockers from its rows.
 
     Attributes:
-        found: SQL that returns one column, with a row per match. It may use ``%(at)s`` and the
+        sql: SQL that returns one column, with a row per match. It may use ``%(at)s`` and the
             change request parameters set by ``find_start_blockers``.
-        said: called with the matches, if there are any; it may run more queries.
+        build_blockers: called with the matches, if there are any; it may run more queries.
         settings: Django settings that the query uses, such as ``%(MODELS_BELIEVED_SECONDS)s``.
     """
 

@@ -21,6 +21,7 @@ from assurance.packs.scope import Mode, Scope
 from assurance.saved_views.models import SavedView
 from audit.completeness.verification import verify_log
 from audit.doctor.examine import examine
+from audit.models import Event
 from audit.sequencer.batch import take_batch
 from audit.signer.database import connect
 from audit.signer.keys import KeyFile
@@ -32,7 +33,7 @@ from releases.actions.reevaluate import reevaluate
 from releases.actions.review_emergency import review_emergency
 from releases.actions.unpin import unpin
 from releases.evaluation import evaluate
-from releases.models import ChangeRequest, Evidence, Review
+from releases.models import ChangeRequest, Evidence, GateResult, Review
 from releases.storage import open_bytes
 from tests.support.callers import client_of
 from tests.support.cluster import SandboxProcess
@@ -132,6 +133,27 @@ def test_every_standing_signature_counts_as_before(upgraded):
         assert found.digest == request.statement.digest, request
         standing += len(signed)
     assert standing > 5
+
+
+@pytest.mark.parametrize("stored", ["fa761d8"], indirect=True)
+def test_reevaluation_keeps_states_and_waivers_and_blocks_nothing_again(upgraded):
+    pending = ChangeRequest.objects.filter(state__in=["awaiting_approval", "blocked"])
+    waived = GateResult.objects.filter(change_request__in=pending, outcome="waived")
+
+    def snapshot():
+        return (
+            set(pending.values_list("number", "state", "state_since", "statement")),
+            set(waived.values_list("change_request", "name", "waiver")),
+            Event.objects.filter(
+                type__in=["releases.blocked", "releases.approvals_voided"]
+            ).count(),
+        )
+
+    before = snapshot()
+    assert waived.exists() and pending.filter(state="blocked").exists()
+    for number, *_ in before[0]:
+        reevaluate(number, by=User.objects.get(username="admin"))
+    assert snapshot() == before
 
 
 @pytest.fixture

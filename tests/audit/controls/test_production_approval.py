@@ -123,7 +123,11 @@ def test_unmodified_preset_is_not_an_exception(world, preset):
 
 @pytest.mark.parametrize(
     ("change", "exceptions"),
-    [({"approvals": []}, 1), ({"requires": {"verified_in": ["staging"]}}, 0)],
+    [
+        ({"approvals": []}, 1),
+        ({"description": "The wording of an earlier release."}, 0),
+        ({"requires": {"verified_in": ["staging"]}}, 0),
+    ],
 )
 def test_modified_preset_is_an_exception_unless_it_only_adds_promotion_order(
     world, change, exceptions
