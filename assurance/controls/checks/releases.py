@@ -38,10 +38,16 @@ _PRESETS: Final = (
     json.dumps([preset["document"] for preset in known_presets().values()]).encode().hex()
 )
 
+# Titles and descriptions decide nothing, and differ in presets that an earlier release installed.
+_WITHOUT_WORDING: Final = (
+    """regexp_replace(({})::text, '"(title|description)": "[^"]*"', '', 'g')"""
+)
+
 _BY_OTHERS: Final = f"""
 SELECT 'environment' AS about, a.place AS id, a.policy || ' in ' || a.place AS label, a.activated_at AS at,
-    a.activated_by_id <> a.created_by_id OR a.document - 'requires' IN (
-        SELECT jsonb_array_elements(convert_from(decode('{_PRESETS}', 'hex'), 'UTF8')::jsonb)) AS holds,
+    a.activated_by_id <> a.created_by_id OR {_WITHOUT_WORDING.format("a.document - 'requires'")} IN (
+        SELECT {_WITHOUT_WORDING.format("preset")}
+        FROM jsonb_array_elements(convert_from(decode('{_PRESETS}', 'hex'), 'UTF8')::jsonb) preset) AS holds,
     'The author of this policy version also activated it.' AS why, 1::bigint AS cases
 FROM activations a
 """
