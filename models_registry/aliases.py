@@ -1,4 +1,4 @@
-"""Which alias stands for which environment, and which alias moves were the portal's own."""
+"""Map environments to MLflow aliases and queue alias updates."""
 
 from django.db.models import Q
 from django.utils import timezone
@@ -20,14 +20,14 @@ CHAMPION = "champion"
 
 
 def alias_of(environment: Environment) -> str:
-    """Return the alias that the portal sets for the environment; empty for none.
+    """Return the environment's alias, or an empty string if it has none.
 
-    Unless somebody chose another: ``champion`` for a project's only production environment, otherwise
-    the environment's own name: its first one, which whoever loads the model goes on asking for.
+    Defaults to ``champion`` for a project's only production environment. Other environments use
+    their original name, so that a rename does not break clients.
     """
-    chosen = EnvironmentAlias.objects.filter(environment=environment).first()
-    if chosen is not None:
-        return chosen.alias
+    configured = EnvironmentAlias.objects.filter(environment=environment).first()
+    if configured is not None:
+        return configured.alias
     if environment.tier == Tier.PRODUCTION:
         others = Environment.objects.filter(project_id=environment.project_id, tier=Tier.PRODUCTION)
         if not others.exclude(pk=environment.pk).exists():
@@ -37,7 +37,7 @@ def alias_of(environment: Environment) -> str:
 
 
 def _is_reserved(alias: str, environment: Environment) -> bool:
-    """Return whether another, protected environment serves by this alias. A name alone must not take it."""
+    """Return whether another protected environment uses this alias."""
     uses_alias = Q(model_alias__alias=alias)
     if alias == CHAMPION:
         uses_alias |= Q(tier=Tier.PRODUCTION, model_alias=None)
@@ -48,30 +48,32 @@ def _is_reserved(alias: str, environment: Environment) -> bool:
 
 
 def environment_of(model: RegisteredModel, alias: str) -> Environment | None:
-    """Return the environment of the model's project for which an alias stands, if it is one's."""
+    """Return the environment in the model's project that uses the alias, if any."""
     environments = Environment.objects.filter(project_id=model.registry.project_id)
-    return next((each for each in environments if alias_of(each) == alias), None)
+    return next(
+        (environment for environment in environments if alias_of(environment) == alias), None
+    )
 
 
 def ordered_last(model: RegisteredModel, alias: str) -> AliasOrder | None:
-    """Return the last order of the portal for an alias that reached MLflow, is on its way or may have."""
+    """Return the latest order for the alias that reached MLflow or may have."""
     orders = AliasOrder.objects.perhaps_carried_out().filter(model=model, alias=alias)
     return orders.order_by("-pk").first()
 
 
 def unsettled_orders(model: RegisteredModel) -> list[str]:
-    """Return a sentence for each alias that MLflow does not show as the portal wants it; one query."""
+    """Return a message for each alias update that is pending or rejected. Runs one query."""
     newest = (
         AliasOrder.objects.filter(model=model)
         .order_by("alias", "-pk")
         .distinct("alias")
         .select_related("version", "environment")
     )
-    return [words for order in newest if (words := _in_words(order, model))]
+    return [message for order in newest if (message := _in_words(order, model))]
 
 
 def environments_serving(version: ModelVersion) -> list[Environment]:
-    """Return the environments for which the version was verified last, by the orders of aliases."""
+    """Return the environments whose latest alias order is for this version."""
     newest = (
         AliasOrder.objects.filter(model_id=version.model_id)
         .order_by("environment_id", "-pk")
@@ -82,10 +84,9 @@ def environments_serving(version: ModelVersion) -> list[Environment]:
 
 
 def order_aliases(environment: Environment, release_id: int, *, change_request: int) -> None:
-    """Order the environment's alias for every model version of a release that was verified there.
+    """Queue an alias update for each model version in a verified release. Idempotent.
 
-    No action: whoever finishes a deployment calls it inside of its own transaction. The row is the work;
-    a worker sets the alias in MLflow afterwards. The same call again orders nothing new.
+    Runs in the transaction that finishes the deployment. A worker updates MLflow afterward.
     """
     versions = (
         ModelVersion.objects.filter(artifact_version__releases=release_id)
@@ -99,7 +100,7 @@ def order_aliases(environment: Environment, release_id: int, *, change_request: 
 
 
 def try_again(digest: str) -> None:
-    """Let aliases of this content be set that were refused while it was barred."""
+    """Retry alias updates that were rejected while this digest was quarantined."""
     refused = AliasOrder.objects.filter(
         state=AliasOrderState.REFUSED, version__artifact_version__digest=digest
     )
@@ -107,17 +108,17 @@ def try_again(digest: str) -> None:
 
 
 def end_unasked(order: AliasOrder, alias: str) -> None:
-    """End an order under a name that is its environment's no more; what serves there gets the other one.
+    """Supersede an order whose environment changed its alias, and reissue it with the new alias.
 
-    No action: the caller holds the order's row in its own transaction.
+    The caller must have locked the order.
 
     Args:
-        order: with its version, its model's registry and project, and its environment.
-        alias: of the environment now; empty for none.
+        order: The order, with its version, registry, project and environment loaded.
+        alias: The environment's current alias, or an empty string.
     """
-    now = f"has the alias {alias} now" if alias else "has no alias any more"
+    change = f"now uses the alias {alias}" if alias else "no longer has an alias"
     order.state, order.ended_at = AliasOrderState.OVERTAKEN, timezone.now()
-    order.sentence = f"{order.environment.name} {now}."
+    order.sentence = f"{order.environment.name} {change}."
     order.save(update_fields=["state", "sentence", "ended_at"])
     record(
         ModelEvent.ALIAS_LEFT,
@@ -168,7 +169,7 @@ def _order(
 
 
 def _take_up_again(order: AliasOrder) -> bool:
-    """Take up an order whose alias was renamed, and is the environment's again; return whether it was one."""
-    left = AliasOrder.objects.filter(pk=order.pk, state=AliasOrderState.OVERTAKEN)
-    wanted = {"state": AliasOrderState.WANTED, "sentence": "", "ended_at": None}
-    return bool(left.exclude(sentence="").update(**wanted, try_at=timezone.now()))
+    """Reopen an order that an alias change superseded, and return whether it was reopened."""
+    superseded = AliasOrder.objects.filter(pk=order.pk, state=AliasOrderState.OVERTAKEN)
+    reset_fields = {"state": AliasOrderState.WANTED, "sentence": "", "ended_at": None}
+    return bool(superseded.exclude(sentence="").update(**reset_fields, try_at=timezone.now()))

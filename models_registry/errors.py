@@ -1,46 +1,46 @@
-"""What the models registry may refuse, in the words of the domain."""
+"""Exceptions raised by the model registry app."""
 
 from catalog.errors import Conflict, InvalidInput, NotFound, NotPermitted, WrongMoment
 
 
 class RegistryUnfit(InvalidInput):
-    """The registry cannot be like this."""
+    """The registry settings are invalid."""
 
     code = "registry_unfit"
 
 
 class AlreadySettled(WrongMoment):
-    """Somebody settled the finding before."""
+    """The finding is already resolved."""
 
     code = "already_settled"
 
 
 class RegistryPaused(WrongMoment):
-    """The registry is switched off, so it cannot be read."""
+    """The registry is disabled and cannot be synced."""
 
     code = "registry_paused"
 
 
 class UnknownWebhook(NotFound):
-    """No registry takes webhooks at this address."""
+    """No registry accepts webhooks at this URL."""
 
     code = "unknown_webhook"
 
 
 class WebhookRefused(NotPermitted):
-    """The delivery is not signed as it should be, or too old."""
+    """The delivery is malformed, incorrectly signed or too old."""
 
     code = "webhook_refused"
 
 
 class TriggerUnfit(InvalidInput):
-    """The retraining trigger cannot be like this."""
+    """The trigger settings are invalid."""
 
     code = "trigger_unfit"
 
 
 class NoTrigger(WrongMoment):
-    """Nobody has said yet how the model is trained again, or it is switched off."""
+    """The model has no enabled retraining trigger."""
 
     code = "no_trigger"
 
@@ -52,12 +52,12 @@ class AlreadyAsked(Conflict):
 
 
 class CoolingDown(WrongMoment):
-    """The model was trained again only lately."""
+    """The model's retraining cooldown has not ended."""
 
     code = "cooling_down"
 
 
 class NotNow(WrongMoment):
-    """This cannot happen to the retraining request in its present state."""
+    """The operation is not allowed in the request's current state."""
 
     code = "retraining_not_now"

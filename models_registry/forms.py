@@ -1,4 +1,4 @@
-"""Forms about model registries. What the actions check is left to them."""
+"""Forms for registries, findings and retraining. Actions validate the business rules."""
 
 from typing import Any, Final
 
@@ -13,44 +13,42 @@ PLAIN_TEXT: Final = {"autocapitalize": "off", "spellcheck": "false"}
 
 
 class RegistryForm(forms.Form):
-    """What may change about a registry."""
-
     tracking_url = forms.URLField(
         max_length=500,
         assume_scheme="https",
-        label="Tracking server",
-        help_text="Its address, such as https://mlflow.example.com.",
+        label="Tracking server URL",
+        help_text="For example, https://mlflow.example.com.",
     )
     name_pattern = forms.CharField(
         max_length=500,
         initial="*",
-        label="Which models",
-        help_text="Patterns of names separated by commas, such as credit-*; * for all.",
+        label="Model name patterns",
+        help_text="Comma-separated patterns, such as credit-*. Use * for all models.",
         widget=forms.TextInput(attrs=PLAIN_TEXT),
     )
     credentials = forms.CharField(
         required=False,
         max_length=100,
-        help_text="The name of the file with a token or user:password, never the secret itself.",
+        help_text="Name of the file that contains a token or user:password. Do not enter the secret itself.",
         widget=forms.TextInput(attrs=PLAIN_TEXT),
     )
     webhook_secret = forms.CharField(
         required=False,
         max_length=100,
-        label="Secret of its webhooks",
-        help_text="The name of the file with the secret. Empty: webhooks are not taken; all is seen by "
-        "regular comparison.",
+        label="Webhook secret",
+        help_text=(
+            "Name of the file that contains the secret. Leave empty to disable webhooks and rely "
+            "on the periodic sync."
+        ),
         widget=forms.TextInput(attrs=PLAIN_TEXT),
     )
-    is_active = forms.BooleanField(required=False, initial=True, label="Read this registry")
+    is_active = forms.BooleanField(required=False, initial=True, label="Enable sync")
 
 
 class NewRegistryForm(RegistryForm):
-    """A new registry."""
-
     name = forms.CharField(
         max_length=63,
-        help_text="Lower-case letters, digits and hyphens, such as main. It stays.",
+        help_text="Lowercase letters, digits and hyphens, such as main. Cannot be changed later.",
         widget=forms.TextInput(attrs=PLAIN_TEXT),
     )
 
@@ -58,11 +56,11 @@ class NewRegistryForm(RegistryForm):
 
 
 class SettleForm(forms.Form):
-    """What became of a finding; a page has one per finding, so each has ids of its own."""
+    """Resolves a finding. Field IDs include the finding ID because a page has several of these forms."""
 
     comment = forms.CharField(
         max_length=LONGEST_COMMENT,
-        label="What became of it",
+        label="Resolution",
         widget=forms.Textarea(attrs={"rows": 3}),
     )
 
@@ -71,25 +69,21 @@ class SettleForm(forms.Form):
 
 
 class ModelFilter(forms.Form):
-    """Which models."""
-
-    q = forms.CharField(required=False, label="Name begins with", max_length=200)
+    q = forms.CharField(required=False, label="Name starts with", max_length=200)
 
 
 class AskForm(forms.Form):
-    """Why a model should be trained again."""
-
     reason = forms.CharField(
         max_length=LONGEST_TEXT,
-        label="Why",
-        help_text="What was seen, such as drift in a group. It stays in the log.",
+        label="Reason",
+        help_text="For example, data drift in a segment. Recorded in the audit log.",
         widget=forms.Textarea(attrs={"rows": 3}),
     )
     override = forms.CharField(
         required=False,
         max_length=LONGEST_TEXT,
-        label="Why not wait for the cooldown",
-        help_text="Only for those who run the project, and only while the cooldown lasts.",
+        label="Reason for overriding the cooldown",
+        help_text="Only project administrators can override the cooldown.",
         widget=forms.Textarea(attrs={"rows": 2}),
     )
 
@@ -100,79 +94,77 @@ class AskForm(forms.Form):
 
 
 class WithdrawForm(forms.Form):
-    """Why a request is not wanted any more."""
-
     comment = forms.CharField(
-        max_length=LONGEST_TEXT, label="Why", widget=forms.Textarea(attrs={"rows": 3})
+        max_length=LONGEST_TEXT, label="Reason", widget=forms.Textarea(attrs={"rows": 3})
     )
 
 
 class ClearForm(forms.Form):
-    """What somebody saw in the tool."""
-
     has_begun = forms.ChoiceField(
-        label="What you saw there",
-        choices=[("yes", "It was begun"), ("no", "It was not begun: call again")],
+        label="Run status",
+        choices=[("yes", "The run started"), ("no", "The run did not start (trigger it again)")],
         widget=forms.RadioSelect,
     )
     comment = forms.CharField(
         max_length=LONGEST_TEXT,
-        label="Where you looked",
+        label="What you checked",
         widget=forms.Textarea(attrs={"rows": 2}),
     )
 
 
 class TriggerForm(forms.Form):
-    """What is called to train a model again."""
-
     kind = forms.ChoiceField(choices=TriggerKind.choices, label="Tool")
     address = forms.URLField(
         max_length=500,
         assume_scheme="https",
-        help_text="In its REST interface: …/api/v4/projects/42, …/actions/workflows/train.yml, "
-        "…/job/train, …/api/v2/dags/train, or where the webhook goes.",
+        help_text=(
+            "The tool's API URL, such as …/api/v4/projects/42, …/actions/workflows/train.yml, "
+            "…/job/train or …/api/v2/dags/train, or the webhook URL."
+        ),
     )
     ref = forms.CharField(
         required=False,
         max_length=200,
         label="Branch or tag",
-        help_text="Of GitLab and GitHub, such as main.",
+        help_text="For GitLab and GitHub, such as main.",
         widget=forms.TextInput(attrs=PLAIN_TEXT),
     )
     secret = forms.CharField(
         max_length=100,
-        help_text="The name of the file with the token, user:password or signing secret; never the secret "
-        "itself. It is the project's slug or begins with it and a dot.",
+        help_text=(
+            "Name of the file that contains the token, user:password or signing secret. Must be "
+            "the project slug or start with the slug and a dot. Do not enter the secret itself."
+        ),
         widget=forms.TextInput(attrs=PLAIN_TEXT),
     )
     parameters = forms.CharField(
         required=False,
-        help_text="One name=text per line, passed on beside the request's id and the model's name.",
+        help_text="One name=value pair per line. Sent with the request ID and the model name.",
         widget=forms.Textarea(attrs={"rows": 3, **PLAIN_TEXT}),
     )
     cooldown_hours = forms.IntegerField(
         min_value=0,
         initial=6,
-        label="Cooldown, hours",
-        help_text="How long after a training was begun the same model is not trained again.",
+        label="Cooldown (hours)",
+        help_text="Minimum time between training runs of the same model.",
     )
     timeout_hours = forms.IntegerField(
         min_value=1,
         initial=24,
-        label="Waits for the version, hours",
-        help_text="After that the request has expired.",
+        label="Timeout (hours)",
+        help_text="The request expires if no new version appears within this time.",
     )
-    is_active = forms.BooleanField(required=False, initial=True, label="Switched on")
+    is_active = forms.BooleanField(required=False, initial=True, label="Enabled")
 
     @staticmethod
     def initial_of(trigger: RetrainingTrigger | None) -> dict[str, Any]:
-        """Return what the form begins with."""
+        """Return the initial form data for a trigger."""
         if trigger is None:
             return {}
-        there = {name: getattr(trigger, name) for name in ("kind", "address", "ref", "secret")}
+        current = {name: getattr(trigger, name) for name in ("kind", "address", "ref", "secret")}
         lines = [f"{name}={text}" for name, text in sorted(trigger.parameters.items())]
         return {
-            **there,
+            **current,
             "parameters": "\n".join(lines),
             "cooldown_hours": trigger.cooldown_seconds // HOUR,
             "timeout_hours": max(1, trigger.timeout_seconds // HOUR),
@@ -180,15 +172,14 @@ class TriggerForm(forms.Form):
         }
 
     def clean_parameters(self) -> dict[str, str]:
-        """Return the pairs."""
         lines = [line.strip() for line in self.cleaned_data["parameters"].splitlines()]
         pairs = [line.partition("=") for line in lines if line]
         if any(not equals for _, equals, _ in pairs):
-            raise forms.ValidationError("Write each line as name=text.")
+            raise forms.ValidationError("Enter each parameter as name=value.")
         return {name.strip(): text.strip() for name, _, text in pairs}
 
     def clean(self) -> dict[str, Any]:
-        """Return the fields of the action."""
+        """Convert the hour fields to seconds."""
         fields = dict(super().clean() or {})
         for name in ("cooldown", "timeout"):
             if (hours := fields.pop(f"{name}_hours", None)) is not None:

@@ -1,1 +1,1 @@
-"""What the models registry does."""
+"""State-changing operations of the model registry app."""

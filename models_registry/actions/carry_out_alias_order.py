@@ -1,4 +1,4 @@
-"""A worker sets an alias in MLflow that a verified deployment ordered."""
+"""Track a worker's progress in setting an MLflow alias after a verified deployment."""
 
 from datetime import datetime, timedelta
 
@@ -23,11 +23,10 @@ LONGEST_PAUSE = 3600
 
 @transaction.atomic(durable=True)
 def claim_order(registry_id: int) -> AliasOrder | None:
-    """Take the order that has waited longest; None when none waits.
+    """Lease the oldest pending alias order, or return None.
 
-    An order that a later one for the same alias has overtaken is not carried out any more, nor one under a
-    name that is its environment's no more. While one is on its way to MLflow no other for that alias is
-    taken: it could arrive there after it.
+    Skips orders that are superseded or whose environment now uses another alias. Only one order per
+    alias is in flight at a time, so updates reach MLflow in order.
     """
     locked(Registry(pk=registry_id))
     if why_nothing_begins():
@@ -47,14 +46,14 @@ def claim_order(registry_id: int) -> AliasOrder | None:
 
 @transaction.atomic(durable=True)
 def postpone_order(order: AliasOrder, sentence: str) -> None:
-    """Try again later, after pauses that double."""
-    pause = backoff(order.tries, initial=10, maximum=LONGEST_PAUSE)
-    _lease(order).release(_in(pause), sentence=sentence[:2000])
+    """Schedule a retry with exponential backoff."""
+    delay = backoff(order.tries, initial=10, maximum=LONGEST_PAUSE)
+    _lease(order).release(_in(delay), sentence=sentence[:2000])
 
 
 @transaction.atomic(durable=True)
 def finish_order(order: AliasOrder, *, by: User) -> None:
-    """The alias is set; the model is looked at again, so that its page shows it."""
+    """Mark the alias as set and queue a sync of the model so that its page shows the alias."""
     # The event is recorded even if the lease was lost, because the alias did change in MLflow.
     now = timezone.now()
     _lease(order).release(now, state=AliasOrderState.SET, sentence="", ended_at=now)
@@ -74,7 +73,10 @@ def finish_order(order: AliasOrder, *, by: User) -> None:
 
 @transaction.atomic(durable=True)
 def refuse_order(order: AliasOrder, sentence: str, *, by: User) -> None:
-    """MLflow said no; what runs is not touched by that. It is asked again much later, and told about once."""
+    """Record that MLflow rejected the alias, and retry after the maximum backoff.
+
+    Only the first rejection is audited. The deployment is not affected.
+    """
     is_first = order.ended_at is None
     is_released = _lease(order).release(
         _in(LONGEST_PAUSE),
@@ -97,9 +99,9 @@ def refuse_order(order: AliasOrder, sentence: str, *, by: User) -> None:
 
 
 def _next(registry_id: int) -> AliasOrder | None:
-    same = AliasOrder.objects.filter(model=OuterRef("model"), alias=OuterRef("alias"))
+    same_alias = AliasOrder.objects.filter(model=OuterRef("model"), alias=OuterRef("alias"))
     waiting = AliasOrder.objects.waiting().filter(model__registry=registry_id)
-    waiting = waiting.exclude(Exists(same.in_flight()))
+    waiting = waiting.exclude(Exists(same_alias.in_flight()))
     related = waiting.select_related("model__registry__project", "version", "environment")
     return related.select_for_update(of=("self",), no_key=True, skip_locked=True).first()
 

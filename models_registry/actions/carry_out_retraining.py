@@ -1,7 +1,10 @@
-"""A worker sees to a retraining request: every step is written down before and after the call it is about.
+"""Record a retraining request's progress before and after each call to the training tool.
 
-The row is the work (docs/adr/0006). ``called_at`` is committed before a call that may begin a training, so
-whoever takes over from a worker that died knows that one may have been begun.
+The request row is the job (docs/adr/0006). ``called_at`` is committed before any call that may
+start a run, so a worker that takes over after a crash knows that a run may exist.
+
+Functions that take ``holder`` raise ``LeaseLost`` if another worker has the lease or the request
+has ended.
 """
 
 from datetime import datetime, timedelta
@@ -24,18 +27,18 @@ from models_registry.states import RetrainingState, RetrainingVerb
 
 LONGEST_PAUSE = 600
 LONGEST_WAIT = 24 * 3600
-"""Seconds. A tool that asks for more is asked again after this."""
+"""Upper limit, in seconds, on a retry delay that the tool requests."""
 LONGEST_SENTENCE = 2000
 LONGEST_NAME = 250
 _PROGRESS: Final = (
     "called_at", "tries", "sentence", "run_id", "run_url", "lease_holder", "try_at",
 )  # fmt: skip
-"""What is written without an event. The database takes no ``state`` without one, not even the same."""
+"""Fields saved without an audit event. The database rejects any write to ``state`` without an event."""
 
 
 @transaction.atomic(durable=True)
 def claim_retraining(request_id: int, *, holder: str) -> RetrainingRequest | None:
-    """Take the lease of a request; None when there is nothing to do for it now."""
+    """Lease a request, or return None if it is not due."""
     row = (
         locked_requests()
         .filter(pk=request_id, try_at__lte=timezone.now(), expires_at__gt=timezone.now())
@@ -50,11 +53,7 @@ def claim_retraining(request_id: int, *, holder: str) -> RetrainingRequest | Non
 
 @transaction.atomic(durable=True)
 def note_call(request: RetrainingRequest, *, holder: str) -> None:
-    """Write down that a call is made now, and keep the lease for it.
-
-    Raises:
-        LeaseLost: another worker sees to it, or it has ended.
-    """
+    """Record that the tool is about to be called, and renew the lease."""
     row = leased_request(request.pk, holder)
     _lease(row).renew(called_at=timezone.now())
     request.called_at = row.called_at
@@ -62,11 +61,7 @@ def note_call(request: RetrainingRequest, *, holder: str) -> None:
 
 @transaction.atomic(durable=True)
 def note_begun(request: RetrainingRequest, begun: Begun, *, looks: bool, holder: str) -> None:
-    """The tool has taken it.
-
-    Raises:
-        LeaseLost: another worker sees to it, or it has ended.
-    """
+    """Record that the tool accepted the request."""
     row = leased_request(request.pk, holder)
     move(row, RetrainingVerb.TRIGGER)
     row.triggered_at, row.sentence, row.tries = timezone.now(), "", 0
@@ -78,7 +73,7 @@ def note_begun(request: RetrainingRequest, begun: Begun, *, looks: bool, holder:
         subject=row,
         by=the_portal(),
         tool=row.trigger.tool,
-        run=row.run_id or "a run that the tool did not name",
+        run=row.run_id or "an unnamed run",
         own_id=row.own_id,
         url=row.run_url,
     )
@@ -86,26 +81,22 @@ def note_begun(request: RetrainingRequest, begun: Begun, *, looks: bool, holder:
 
 @transaction.atomic(durable=True)
 def note_seen(request: RetrainingRequest, seen: Seen, *, looks: bool, holder: str) -> None:
-    """Write down how far it is in the tool; a failure there ends it.
-
-    Raises:
-        LeaseLost: another worker sees to it, or it has ended.
-    """
+    """Record the run's status. A failed run ends the request."""
     row = leased_request(request.pk, holder)
-    was = row.state
+    previous_state = row.state
     if seen.phase == Phase.FAILED:
         _fail(row, seen.sentence)
         return
-    if seen.phase != Phase.WAITING and was == RetrainingState.TRIGGERED:
+    if seen.phase != Phase.WAITING and previous_state == RetrainingState.TRIGGERED:
         move(row, RetrainingVerb.RUN)
     row.sentence = seen.sentence[:LONGEST_SENTENCE]
     if seen.phase == Phase.SUCCEEDED:
-        row.sentence += " Its version has not come from MLflow yet."
+        row.sentence += " Waiting for the new version to appear in MLflow."
     row.tries = 0
     _name(row, seen.begun)
     _let_go(row, settings.RETRAINING_LOOK_SECONDS if looks else None)
-    row.save(update_fields=_PROGRESS if row.state == was else None)
-    if row.state != was:
+    row.save(update_fields=_PROGRESS if row.state == previous_state else None)
+    if row.state != previous_state:
         tool = row.trigger.tool
         record(RetrainingEvent.RUNNING, subject=row, by=the_portal(), tool=tool, run=row.run_id)
 
@@ -119,22 +110,19 @@ def note_no_answer(
     is_unsent: bool = False,
     holder: str,
 ) -> None:
-    """Try again later, after pauses that double.
+    """Schedule a retry with exponential backoff.
 
     Args:
-        wait: for so many seconds at least the tool wants to be left alone.
-        is_unsent: the call surely began nothing.
-
-    Raises:
-        LeaseLost: another worker sees to it, or it has ended.
+        wait: Minimum delay that the tool requested, in seconds.
+        is_unsent: Whether the call definitely started no run.
     """
     row = leased_request(request.pk, holder)
     row.tries += 1
     row.sentence = sentence[:LONGEST_SENTENCE]
     if is_unsent and row.triggered_at is None:
         row.called_at = None
-    pause = backoff(row.tries, initial=settings.RETRAINING_RETRY_SECONDS, maximum=LONGEST_PAUSE)
-    _let_go(row, max(pause, wait))
+    delay = backoff(row.tries, initial=settings.RETRAINING_RETRY_SECONDS, maximum=LONGEST_PAUSE)
+    _let_go(row, max(delay, wait))
     row.save(update_fields=_PROGRESS)
     if row.tries == 1:
         record(
@@ -149,22 +137,14 @@ def note_no_answer(
 
 @transaction.atomic(durable=True)
 def leave_alone(request: RetrainingRequest, sentence: str, *, until: datetime, holder: str) -> None:
-    """Come back at that time: what a call did is not to be seen at once.
-
-    Raises:
-        LeaseLost: another worker sees to it, or it has ended.
-    """
+    """Release the lease until ``until``, because a new run may not be visible immediately."""
     row = leased_request(request.pk, holder)
     _lease(row).release(min(until, row.expires_at), sentence=sentence[:LONGEST_SENTENCE])
 
 
 @transaction.atomic(durable=True)
 def doubt(request: RetrainingRequest, sentence: str, *, holder: str) -> None:
-    """Let a person look: whether a training was begun, the tool cannot tell.
-
-    Raises:
-        LeaseLost: another worker sees to it, or it has ended.
-    """
+    """Require manual verification, because the tool cannot confirm whether a run started."""
     row = leased_request(request.pk, holder)
     move(row, RetrainingVerb.DOUBT)
     row.sentence = sentence[:LONGEST_SENTENCE]
@@ -176,13 +156,10 @@ def doubt(request: RetrainingRequest, sentence: str, *, holder: str) -> None:
 def fail_retraining(
     request: RetrainingRequest, sentence: str, *, is_unsent: bool = True, holder: str
 ) -> None:
-    """The tool refused it.
+    """Fail a request that the tool rejected.
 
     Args:
-        is_unsent: surely nothing was begun, so no cooldown follows from it.
-
-    Raises:
-        LeaseLost: another worker sees to it, or it has ended.
+        is_unsent: Whether no run was started, in which case no cooldown applies.
     """
     row = leased_request(request.pk, holder)
     if is_unsent:
@@ -190,18 +167,18 @@ def fail_retraining(
     _fail(row, sentence)
 
 
-def _fail(row: RetrainingRequest, sentence: str) -> None:
+def _fail(row: RetrainingRequest, message: str) -> None:
     move(row, RetrainingVerb.FAIL)
-    row.sentence = sentence[:LONGEST_SENTENCE]
+    row.sentence = message[:LONGEST_SENTENCE]
     row.save()
     record(
         RetrainingEvent.FAILED, subject=row, by=the_portal(), outcome="failure", why=row.sentence
     )
 
 
-def _name(row: RetrainingRequest, begun: Begun) -> None:
-    row.run_id = begun.run_id[:LONGEST_NAME]
-    row.run_url = begun.url or (row.run_url if begun.run_id else "")
+def _name(row: RetrainingRequest, run: Begun) -> None:
+    row.run_id = run.run_id[:LONGEST_NAME]
+    row.run_url = run.url or (row.run_url if run.run_id else "")
 
 
 def _lease(row: RetrainingRequest) -> Lease[RetrainingRequest]:

@@ -1,4 +1,4 @@
-"""A registry changes: its address, its secrets, which models belong to the project, or whether it is read."""
+"""Update a model registry's settings."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -20,11 +20,11 @@ _FIELDS = ("tracking_url", "name_pattern", "credentials", "webhook_secret", "is_
 
 @transaction.atomic(durable=True)
 def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Registry:
-    """Change the registry; a worker reads it anew. The same again changes nothing.
+    """Update the registry and queue a full sync. Does nothing if no field changed.
 
     Raises:
-        NotPermitted: without ``manage_project``.
-        RegistryUnfit, InvalidInput: a field does not fit.
+        NotPermitted: The user lacks ``manage_project``.
+        InvalidRegistry, InvalidInput: A field is invalid.
     """
     project = locked(registry.project)
     registry = locked(registry)
@@ -35,9 +35,9 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
     fill(registry, spec)
     check(registry)
     changed = {
-        name: [was, getattr(registry, name)]
-        for name, was in before.items()
-        if was != getattr(registry, name)
+        name: [old_value, getattr(registry, name)]
+        for name, old_value in before.items()
+        if old_value != getattr(registry, name)
     }
     if not changed:
         return registry
@@ -45,7 +45,7 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
         if ref != old_refs[field]:
             bind_secret(ref, field=field, by=by)
     registry.save(update_fields=_FIELDS)
-    # Whoever reads it now reads with the old settings: their lease ends, and what they saw is not written.
+    # A running sync uses the old settings. Revoke its lease so that its results are discarded.
     Sync.objects.filter(registry=registry).update(
         pages={}, due_at=timezone.now(), lease_holder="", lease_until=None
     )

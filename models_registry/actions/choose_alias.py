@@ -1,4 +1,4 @@
-"""Which alias the portal sets in MLflow when a model version was verified in an environment."""
+"""Configure the MLflow alias that is set after a verified deployment to an environment."""
 
 from audit.record import record
 from catalog.locking import locked
@@ -13,14 +13,15 @@ from models_registry.models import AliasOrder, EnvironmentAlias
 
 @reviewed_action("choose_alias")
 def choose_alias(environment: Environment, alias: str, *, by: User) -> EnvironmentAlias:
-    """Choose the alias; empty for none. Aliases that were set before stay as they are in MLflow.
+    """Set the environment's alias, or disable it with an empty string.
 
-    What was not set yet under the former name is set under the new one, or not at all.
+    Aliases already set in MLflow are unchanged. Pending orders move to the new alias or are
+    dropped.
 
     Raises:
-        NotPermitted: without ``manage_project``.
-        InvalidInput: MLflow takes no such alias.
-        ApprovalRequired: the change needs a second person and was saved as a proposal.
+        NotPermitted: The user lacks ``manage_project``.
+        InvalidInput: The alias is not valid in MLflow.
+        ApprovalRequired: The change needs a second approver and was saved as a proposal.
     """
     environment = locked(environment)
     require(Permission.MANAGE_PROJECT, by, environment.project)
@@ -34,7 +35,8 @@ def choose_alias(environment: Environment, alias: str, *, by: User) -> Environme
     if affected := [
         other for other in protected if other == environment or (alias and alias_of(other) == alias)
     ]:
-        # Whatever loads a model by this alias serves what the environment deploys.
+        # Any client that loads a model by this alias serves the version deployed to the
+        # environment.
         require_second_person(
             summary=f"Change the model alias of {environment}",
             before={"alias": alias_of(environment)},

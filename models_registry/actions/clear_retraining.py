@@ -1,4 +1,4 @@
-"""Somebody looked in the tool whether a training was begun."""
+"""Manually verify whether a training run started."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -16,25 +16,25 @@ from models_registry.states import RetrainingVerb
 def clear_retraining(
     request: RetrainingRequest, *, has_begun: bool, comment: str, by: User
 ) -> RetrainingRequest:
-    """Say that it was begun, and wait for its version; or that it was not, and have it called again.
+    """Wait for the new version if the run started, or call the tool again if it did not.
 
     Raises:
-        NotPermitted: with neither ``register_artifact`` nor ``manage_project``.
-        NotNow: nobody doubts it.
-        InvalidInput: there is no comment, or it is too long.
+        NotPermitted: The user has neither ``register_artifact`` nor ``manage_project``.
+        InvalidRetrainingState: The request does not need verification.
+        InvalidInput: The comment is empty or too long.
     """
     row = locked_request(request.pk)
     require_asking(by, row.model.registry.project)
-    comment = said("comment", comment, what="Say what you saw in the tool.")
+    comment = said("comment", comment, what="Describe what you checked in the training tool.")
     if has_begun:
         move(row, RetrainingVerb.TRIGGER)
         row.triggered_at, row.sentence = (
             row.called_at,
-            "Somebody saw in the tool that it was begun.",
+            "A user confirmed that the run started.",
         )
     else:
         move(row, RetrainingVerb.CALL_AGAIN)
-        row.called_at, row.sentence = None, "Somebody saw in the tool that it was not begun."
+        row.called_at, row.sentence = None, "A user confirmed that the run did not start."
     row.tries, row.try_at = 0, timezone.now()
     row.save()
     record(

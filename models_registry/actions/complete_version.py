@@ -1,4 +1,4 @@
-"""The intake of a version ends: its digest is known, and it becomes an artifact version."""
+"""Finish importing a model version: store its digest and register it as an artifact version."""
 
 from collections.abc import Sequence
 from datetime import timedelta
@@ -34,7 +34,7 @@ LONGEST_PAUSE = 3600
 
 @transaction.atomic(durable=True)
 def claim_version(registry_id: int) -> ModelVersion | None:
-    """Take the version whose files have waited longest; None when none waits that nobody is busy with."""
+    """Lease the oldest version whose files are due to be read, or return None."""
     waiting = ModelVersion.objects.waiting_for_files().filter(model__registry=registry_id)
     related = waiting.select_related("model__registry__project")
     version = related.select_for_update(of=("self",), no_key=True, skip_locked=True).first()
@@ -45,21 +45,21 @@ def claim_version(registry_id: int) -> ModelVersion | None:
 
 @transaction.atomic(durable=True)
 def renew_version(version: ModelVersion) -> None:
-    """Keep the version: its files are large."""
+    """Renew the lease while large files are being read."""
     _lease(version).renew()
 
 
 @transaction.atomic(durable=True)
 def postpone_version(version: ModelVersion, sentence: str, *, seconds: int | None = None) -> None:
-    """Try again later; the version's page says why.
+    """Schedule another import attempt. The message appears on the version's page.
 
     Args:
-        seconds: when it is due, so that this was no failed try; else the pauses double.
+        seconds: A fixed delay that does not count as a failure. The default is exponential backoff.
     """
     tries = version.intake_tries if seconds is None else 0
-    pause = backoff(tries, initial=10, maximum=LONGEST_PAUSE) if seconds is None else seconds
+    delay = backoff(tries, initial=10, maximum=LONGEST_PAUSE) if seconds is None else seconds
     _lease(version).held().filter(intake=Intake.WAITING).update(
-        intake_due_at=timezone.now() + timedelta(seconds=pause),
+        intake_due_at=timezone.now() + timedelta(seconds=delay),
         intake_tries=tries,
         digest_sentence=sentence,
     )
@@ -74,13 +74,11 @@ def complete_version(
     logged: Logged = NOTHING_LOGGED,
     by: User,
 ) -> ModelVersion:
-    """Write down what the files are, and register the version as an artifact version.
+    """Store the file digests and register the artifact version. Idempotent.
 
     Args:
-        run: as it is now, if it was still going on when the version was first seen.
-        logged: what runs measured of the model, and why nothing is known of it, if it is so.
-
-    The same again, by a second worker, changes nothing.
+        run: The current run data, if the run was unfinished when the version was discovered.
+        logged: The logged model's metrics, and a warning if they could not be fetched.
     """
     row = (
         ModelVersion.objects.select_for_update(of=("self",), no_key=True)
@@ -89,7 +87,7 @@ def complete_version(
     )
     if row.intake == Intake.COMPLETE:
         return row
-    claimed = claim_of(row)
+    previous_tag = claim_of(row)
     if run is not None:
         keep_run(row, run)
     add_measured(row, *logged)
@@ -106,34 +104,34 @@ def complete_version(
         snapshot=row.snapshot_digest,
         files=len(row.files),
     )
-    if claim_of(row) != claimed:
+    if claim_of(row) != previous_tag:
         link(row, by=by)
     return row
 
 
 def authors_of(row: ModelVersion) -> list[dict[str, str]]:
-    """Return who made the version, for the separation of duties: who trained it and who registered it.
+    """Return the users who trained and registered the version, for separation of duties.
 
-    Nobody known means an empty list, which is unknown and never nobody.
+    An empty list means that the authors are unknown, not that there are none.
     """
     names = dict.fromkeys(name for name in (row.trained_by, row.registered_by) if name)
     return [{"email": name} if "@" in name else {"mlflow": name} for name in names]
 
 
-def _write(row: ModelVersion, read: FilesRead) -> str:
-    """Let the row hold what the files are; return the digest."""
+def _write(row: ModelVersion, scan: FilesRead) -> str:
+    """Copy the file data to the row and return the digest."""
     row.intake = Intake.COMPLETE
-    row.download_uri = read.uri
-    row.files, row.size = read.files or [], read.size
-    row.flavours, row.signature = flavours_of(read.description), signature_of(read.description)
-    row.remarks = [*row.remarks, *read.remarks]
-    if read.files:
-        row.digest_basis, row.digest_sentence = DigestBasis.FILES, read.sentence
-        return digest_of_files(read.files)
+    row.download_uri = scan.uri
+    row.files, row.size = scan.files or [], scan.size
+    row.flavours, row.signature = flavours_of(scan.description), signature_of(scan.description)
+    row.remarks = [*row.remarks, *scan.remarks]
+    if scan.files:
+        row.digest_basis, row.digest_sentence = DigestBasis.FILES, scan.sentence
+        return digest_of_files(scan.files)
     row.digest_basis = DigestBasis.RECORD
     row.digest_sentence = (
-        f"{read.sentence} The digest is over what MLflow says about the version, not over its files: it "
-        "does not show whether they change."
+        f"{scan.sentence} The digest covers the version's MLflow metadata only, so it does not "
+        "detect changes to the files."
     )
     return digest_of_record(row)
 

@@ -1,4 +1,4 @@
-"""A worker asks MLflow once more for a version, right before it is deployed."""
+"""Track the pre-deployment check of a model version against MLflow."""
 
 from datetime import timedelta
 
@@ -17,7 +17,7 @@ from models_registry.queue import nudge_hints
 
 @transaction.atomic(durable=True)
 def claim_look(pk: int) -> ModelVersion | None:
-    """Take the version, so that its files are read once; None while another worker looks."""
+    """Lease the version for a check, or return None if another worker is checking it."""
     rows = ModelVersion.objects.select_related("model__registry__project", "artifact_version")
     version = rows.select_for_update(of=("self",), no_key=True).get(pk=pk)
     if not _lease(version).is_free:
@@ -28,22 +28,22 @@ def claim_look(pk: int) -> ModelVersion | None:
 
 @transaction.atomic(durable=True)
 def renew_look(version: ModelVersion) -> None:
-    """Keep it: its files are large."""
+    """Renew the lease while large files are being read."""
     _lease(version).renew()
 
 
 @transaction.atomic(durable=True)
 def give_up_look(version: ModelVersion) -> None:
-    """MLflow did not say: what was known stays, and how old it is."""
+    """Release the lease after MLflow failed to respond, keeping the previous result and timestamp."""
     _lease(version).release()
 
 
 @transaction.atomic(durable=True)
 def settle_look(version: ModelVersion, mismatch: str) -> None:
-    """Write down what MLflow said; requests for the version hear of a change at once.
+    """Store the check result, and reevaluate change requests if it changed.
 
     Args:
-        mismatch: what it has in the version's place; empty: the version itself.
+        mismatch: How MLflow's version differs from the imported one. Empty if they match.
     """
     row = _lease(version).lock()
     row.model, before = version.model, row.mismatch

@@ -1,4 +1,4 @@
-"""A project names an MLflow registry."""
+"""Add an MLflow registry to a project."""
 
 import ipaddress
 from dataclasses import dataclass
@@ -25,14 +25,14 @@ MOST_PATTERNS = 50
 
 @dataclass(frozen=True, kw_only=True)
 class RegistrySpec:
-    """What a registry is to be.
+    """Settings of a model registry.
 
     Attributes:
-        tracking_url: address of the tracking server.
-        name_pattern: which models belong to the project: shell patterns separated by commas.
-        credentials: name of the file with a token or ``user:password``; its name is the project's slug or
-            begins with it and a dot.
-        webhook_secret: name of the file with the secret of its webhooks; likewise.
+        tracking_url: URL of the tracking server.
+        name_pattern: Comma-separated glob patterns that select the project's models.
+        credentials: Name of the file with a token or ``user:password``. Must be the project slug or
+            start with the slug and a dot.
+        webhook_secret: Name of the file with the webhook secret. The same naming rule applies.
     """
 
     tracking_url: str
@@ -44,12 +44,12 @@ class RegistrySpec:
 
 @transaction.atomic(durable=True)
 def create_registry(project: Project, name: str, spec: RegistrySpec, *, by: User) -> Registry:
-    """Add a registry to the project; a worker begins to read it.
+    """Add a registry to the project and queue its first sync.
 
     Raises:
-        NotPermitted: without ``manage_project``.
-        RegistryUnfit, InvalidInput: a field does not fit.
-        AlreadyExists: the project has a registry of that name.
+        NotPermitted: The user lacks ``manage_project``.
+        InvalidRegistry, InvalidInput: A field is invalid.
+        AlreadyExists: The project already has a registry with this name.
     """
     project = locked(project)
     require(Permission.MANAGE_PROJECT, by, project)
@@ -58,7 +58,7 @@ def create_registry(project: Project, name: str, spec: RegistrySpec, *, by: User
     check(registry, "name")
     for field, ref in registry_refs(registry).items():
         bind_secret(ref, field=field, by=by)
-    with refusing_duplicates("name", f"The project has a registry {name!r} already."):
+    with refusing_duplicates("name", f"This project already has a registry named {name!r}."):
         registry.save(force_insert=True)
     Sync.objects.create(registry=registry)
     record(
@@ -75,7 +75,7 @@ def create_registry(project: Project, name: str, spec: RegistrySpec, *, by: User
 
 
 def fill(registry: Registry, spec: RegistrySpec) -> None:
-    """Write the spec into an unsaved row."""
+    """Copy the settings to the registry without saving it."""
     registry.tracking_url = spec.tracking_url.rstrip("/")
     registry.name_pattern = ", ".join(patterns_of(spec.name_pattern)) or spec.name_pattern
     registry.credentials = spec.credentials
@@ -83,39 +83,38 @@ def fill(registry: Registry, spec: RegistrySpec) -> None:
     registry.is_active = spec.is_active
 
 
-def check(registry: Registry, *more: str) -> None:
-    """Let the row pass, or refuse it.
+def check(registry: Registry, *extra_fields: str) -> None:
+    """Validate the registry's fields.
 
     Raises:
-        RegistryUnfit, InvalidInput: a field does not fit.
+        InvalidRegistry, InvalidInput: A field is invalid.
     """
     _check_address(registry.tracking_url)
-    check_fields(registry, *more, "tracking_url", "name_pattern", "credentials", "webhook_secret")
+    check_fields(
+        registry, *extra_fields, "tracking_url", "name_pattern", "credentials", "webhook_secret"
+    )
     if not 1 <= len(patterns_of(registry.name_pattern)) <= MOST_PATTERNS:
         raise RegistryUnfit.of(
-            "name_pattern", f"Use 1 to {MOST_PATTERNS} patterns separated by commas, '*' for all."
+            "name_pattern",
+            f"Enter 1 to {MOST_PATTERNS} comma-separated patterns, or '*' for all models.",
         )
     for field in ("credentials", "webhook_secret"):
         _check_secret(registry, field)
 
 
 def _check_address(url: str) -> None:
-    """Refuse what can be known to be wrong without looking the name up; the worker does that each time."""
+    """Validate the URL without a DNS lookup. Workers check the resolved address on every call."""
     try:
         host = check_url(url)
         refuse_literal(host)
-    except OutgoingRefused as refusal:
-        raise RegistryUnfit.of("tracking_url", refusal.sentence) from refusal
+    except OutgoingRefused as error:
+        raise RegistryUnfit.of("tracking_url", error.sentence) from error
     if urlsplit(url).query:
-        raise RegistryUnfit.of("tracking_url", "Use the address without a question mark.")
+        raise RegistryUnfit.of("tracking_url", "Enter the URL without a query string.")
 
 
 def refuse_literal(host: str) -> None:
-    """Refuse a host that is written as the address of a machine's own metadata.
-
-    Raises:
-        OutgoingRefused: it is.
-    """
+    """Raise ``OutgoingRefused`` if the host is the IP address of a cloud metadata service."""
     try:
         ipaddress.ip_address(host)
     except ValueError:
@@ -128,6 +127,6 @@ def _check_secret(registry: Registry, field: str) -> None:
     if name and name != slug and not name.startswith(f"{slug}."):
         raise RegistryUnfit.of(
             field,
-            f"Name the file that holds the secret; its name is {slug!r} or begins with '{slug}.', so "
-            "that no project uses another's.",
+            f"The secret file name must be {slug!r} or start with '{slug}.'. This prevents "
+            "projects from using each other's secrets.",
         )

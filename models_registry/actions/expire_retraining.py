@@ -1,4 +1,4 @@
-"""The time for a retraining request is over."""
+"""Expire a retraining request that has timed out."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -12,15 +12,15 @@ from models_registry.states import RetrainingVerb
 
 @transaction.atomic(durable=True)
 def expire_retraining(request_id: int, *, by: User) -> None:
-    """Wait no longer. Should its version come all the same, it is linked then."""
+    """Expire the request if it is overdue. A version that appears later is still linked to it."""
     row = locked_request(request_id)
     if not row.is_open or row.expires_at > timezone.now():
         return
     if row.triggered_at:
-        why = "no version with its id has come from MLflow in time."
+        reason = "no version tagged with the request ID appeared in MLflow before the timeout."
     else:
-        why = f"it could not be begun in time. {row.sentence}".strip()
+        reason = f"the run could not be started before the timeout. {row.sentence}".strip()
     move(row, RetrainingVerb.EXPIRE)
-    row.sentence = f"{why[:1].upper()}{why[1:]}"
+    row.sentence = f"{reason[:1].upper()}{reason[1:]}"
     row.save()
-    record(RetrainingEvent.EXPIRED, subject=row, by=by, outcome="failure", why=why)
+    record(RetrainingEvent.EXPIRED, subject=row, by=by, outcome="failure", why=reason)

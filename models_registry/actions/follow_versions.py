@@ -1,4 +1,4 @@
-"""Known model versions that MLflow shows otherwise than before."""
+"""Update imported model versions that changed in MLflow."""
 
 from collections.abc import Sequence
 
@@ -19,75 +19,74 @@ from models_registry.snapshot import follow
 def follow_versions(
     registry: Registry, seen: Sequence[VersionSeen], *, holder: str, by: User
 ) -> None:
-    """Write down what changed: tags and descriptions as an event, a stage or a source as a finding too.
+    """Audit changes to the versions. A changed stage or source also opens a finding.
 
     Raises:
-        LeaseLost: another worker reads the registry now.
+        LeaseLost: Another worker is syncing the registry.
     """
     leased_sync(registry, holder)
     rows = ModelVersion.objects.filter(
         model__registry=registry,
         model__gone_at=None,
-        model__name__in={each.model for each in seen},
-        number__in={each.number for each in seen},
+        model__name__in={version.model for version in seen},
+        number__in={version.number for version in seen},
     ).select_related("model")
-    known = {(row.model.name, row.number): row for row in rows}
-    for each in seen:
-        row = known.get((each.model, each.number))
-        if row is not None and (row.fingerprint != each.fingerprint or row.gone_at):
+    existing = {(row.model.name, row.number): row for row in rows}
+    for version in seen:
+        row = existing.get((version.model, version.number))
+        if row is not None and (row.fingerprint != version.fingerprint or row.gone_at):
             row.model.registry = registry
-            _follow(row, each, by=by)
+            _follow(row, version, by=by)
 
 
-def _follow(row: ModelVersion, seen: VersionSeen, *, by: User) -> None:
+def _follow(row: ModelVersion, remote: VersionSeen, *, by: User) -> None:
     changed = [
-        what
-        for what, before, after in (
-            ("its description", row.description, seen.description),
-            ("its tags", row.tags, seen.tags),
-            ("its status", row.status, seen.status),
+        label
+        for label, before, after in (
+            ("description", row.description, remote.description),
+            ("tags", row.tags, remote.tags),
+            ("status", row.status, remote.status),
         )
         if before != after
     ]
     if row.gone_at is not None:
-        changed.append("it is there again")
+        changed.append("restored")
         row.gone_at = None
-    if row.stage != seen.stage:
-        changed.append(f"its stage from {row.stage or 'none'} to {seen.stage or 'none'}")
-        _stage_changed(row, seen, by=by)
-    if (row.source, row.run_id) != (seen.source, seen.run_id):
-        changed.append("where it comes from")
-        _origin_changed(row, seen, by=by)
-    claimed = claim_of(row)
-    follow(row, seen)
+    if row.stage != remote.stage:
+        changed.append(f"stage from {row.stage or 'none'} to {remote.stage or 'none'}")
+        _stage_changed(row, remote, by=by)
+    if (row.source, row.run_id) != (remote.source, remote.run_id):
+        changed.append("source")
+        _origin_changed(row, remote, by=by)
+    previous_tag = claim_of(row)
+    follow(row, remote)
     row.save(update_fields=["status", "stage", "description", "tags", "fingerprint", "gone_at"])
     if changed:
         record(ModelEvent.VERSION_CHANGED, subject=row, by=by, what=", ".join(changed))
-    if claim_of(row) != claimed:
+    if claim_of(row) != previous_tag:
         link(row, by=by)
 
 
-def _stage_changed(row: ModelVersion, seen: VersionSeen, *, by: User) -> None:
+def _stage_changed(row: ModelVersion, remote: VersionSeen, *, by: User) -> None:
     find(
         row.model,
         FindingKind.STAGE_CHANGED,
-        f"The stage of {row} was changed in MLflow from {row.stage or 'none'} to "
-        f"{seen.stage or 'none'}, and not by Gatehouse.",
+        f"The stage of {row} was changed from {row.stage or 'none'} to {remote.stage or 'none'} "
+        "in MLflow, outside Gatehouse.",
         by=by,
         version=row,
         before=row.stage,
-        after=seen.stage,
+        after=remote.stage,
     )
 
 
-def _origin_changed(row: ModelVersion, seen: VersionSeen, *, by: User) -> None:
+def _origin_changed(row: ModelVersion, remote: VersionSeen, *, by: User) -> None:
     find(
         row.model,
         FindingKind.VERSION_CHANGED,
-        f"MLflow says now that {row} comes from somewhere else than at its intake. Gatehouse keeps what "
-        "it said then.",
+        f"The source of {row} changed in MLflow after import. Gatehouse keeps the original source.",
         by=by,
         version=row,
         before=f"{row.source} (run {row.run_id or 'none'})",
-        after=f"{seen.source} (run {seen.run_id or 'none'})",
+        after=f"{remote.source} (run {remote.run_id or 'none'})",
     )

@@ -1,4 +1,4 @@
-"""Deliveries older than MLflow could repeat them are forgotten."""
+"""Delete webhook deliveries that are too old for MLflow to retry."""
 
 from datetime import timedelta
 
@@ -12,6 +12,6 @@ KEPT = timedelta(days=1)
 
 @transaction.atomic(durable=True)
 def forget_deliveries() -> int:
-    """Remove old deliveries; return how many. Their time stamps alone would have them refused."""
+    """Delete old deliveries and return the count. The timestamp check still rejects their replays."""
     old = WebhookDelivery.objects.filter(received_at__lt=timezone.now() - KEPT)
     return old.delete()[0]

@@ -1,4 +1,4 @@
-"""A worker takes a registry to read it, says how far it is, and lets it go with a result."""
+"""Acquire, renew and release a registry's sync lease, and record the sync result."""
 
 from copy import copy
 from datetime import timedelta
@@ -16,20 +16,20 @@ from models_registry.leases import leased_sync, sync_lease
 from models_registry.models import Registry, Sync, SyncPhase, SyncResult
 
 LONGEST_PAUSE = 900
-"""Seconds between two tries of a registry that does not answer."""
+"""Maximum delay between attempts to sync an unavailable registry."""
 
 
 @transaction.atomic(durable=True)
 def claim(registry_id: int, *, holder: str) -> Registry | None:
-    """Take the lease of a registry; None when another worker holds it or the registry is switched off.
+    """Lease a registry, or return None if it is disabled or already leased.
 
-    The registry comes with its sync as it was left. What was compared last is forgotten until a comparison
-    comes to its end: whoever dies or fails before may have written down what those answers do not show.
+    The returned registry carries the previous sync state. The stored page digests are cleared until
+    the sync succeeds, because an interrupted sync may write data that those pages do not reflect.
     """
     sync = Sync.objects.select_for_update(no_key=True).get(pk=registry_id)
     registry = Registry.objects.select_related("project").get(pk=registry_id)
-    is_read = registry.is_active and registry.project.archived_at is None
-    if not is_read or not sync_lease(sync).is_free:
+    is_syncable = registry.is_active and registry.project.archived_at is None
+    if not is_syncable or not sync_lease(sync).is_free:
         return None
     sync_lease(copy(sync)).acquire(holder, pages={})
     registry.sync = sync
@@ -40,10 +40,10 @@ def claim(registry_id: int, *, holder: str) -> Registry | None:
 def say(
     registry: Registry, phase: SyncPhase, *, done: int = 0, total: int = 0, holder: str
 ) -> None:
-    """Renew the lease, and say what the worker is busy with.
+    """Renew the lease and record the sync progress.
 
     Raises:
-        LeaseLost: another worker took over.
+        LeaseLost: Another worker took over.
     """
     sync = leased_sync(registry, holder)
     if sync.phase == SyncPhase.IDLE:
@@ -53,7 +53,7 @@ def say(
 
 @transaction.atomic(durable=True)
 def release(registry: Registry, *, holder: str) -> None:
-    """Let the lease go after a look at single models: the next full comparison parses every answer."""
+    """Release the lease after syncing individual models. The next full sync parses every page."""
     sync_lease(leased_sync(registry, holder)).release(phase=SyncPhase.IDLE)
 
 
@@ -67,41 +67,41 @@ def succeed(
     holder: str,
     by: User,
 ) -> None:
-    """Everything was compared.
+    """Record a successful full sync.
 
     Args:
-        counts: how many models and versions there are.
-        pages: digests of the answers, for the next time.
+        counts: The numbers of models and versions.
+        pages: Response digests, used by the next sync to skip unchanged pages.
     """
     sync = leased_sync(registry, holder)
-    was = sync.result
+    previous_result = sync.result
     _end(sync, SyncResult.SUCCEEDED, sentence)
     sync.succeeded_at, sync.failures = sync.ended_at, 0
     sync.models_seen, sync.versions_seen = counts
     sync.pages = {"versions": pages}
     sync.due_at = timezone.now() + timedelta(seconds=settings.MODELS_SYNC_SECONDS)
     sync.save()
-    if was in {SyncResult.ERRORED, SyncResult.REFUSED}:
+    if previous_result in {SyncResult.ERRORED, SyncResult.REFUSED}:
         record(ModelEvent.SYNC_RECOVERED, subject=registry, by=by)
-        nudge(REEVALUATE_PROJECT, registry.project_id)  # what waited for its word goes on
+        nudge(REEVALUATE_PROJECT, registry.project_id)  # unblock requests waiting for MLflow
 
 
 @transaction.atomic(durable=True)
 def fail(registry: Registry, sentence: str, *, result: SyncResult, holder: str, by: User) -> None:
-    """It came to nothing; tried again after pauses that double. What was taken in until then stays."""
+    """Record a failed sync and retry with exponential backoff. Data imported so far is kept."""
     sync = leased_sync(registry, holder)
-    was = sync.result
+    previous_result = sync.result
     _end(sync, result, sentence)
     sync.failures += 1
-    pause = backoff(sync.failures, initial=settings.MODELS_SYNC_SECONDS, maximum=LONGEST_PAUSE)
-    sync.due_at = timezone.now() + timedelta(seconds=pause)
+    delay = backoff(sync.failures, initial=settings.MODELS_SYNC_SECONDS, maximum=LONGEST_PAUSE)
+    sync.due_at = timezone.now() + timedelta(seconds=delay)
     sync.save()
-    if was != result:
+    if previous_result != result:
         record(ModelEvent.SYNC_FAILED, subject=registry, by=by, outcome="error", why=sentence)
 
 
-def _end(sync: Sync, result: SyncResult, sentence: str) -> None:
-    sync.result, sync.sentence = result, sentence
+def _end(sync: Sync, result: SyncResult, message: str) -> None:
+    sync.result, sync.sentence = result, message
     sync.phase, sync.done, sync.total = SyncPhase.IDLE, 0, 0
     sync.ended_at = timezone.now()
     sync.lease_holder, sync.lease_until = "", None

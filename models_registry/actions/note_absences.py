@@ -1,4 +1,4 @@
-"""What MLflow no longer has. Here nothing is lost: the snapshot stays, and a finding says since when."""
+"""Record deletions in MLflow. The snapshots are kept and a finding is opened."""
 
 from collections.abc import Sequence
 
@@ -14,22 +14,22 @@ from models_registry.models import FindingKind, ModelVersion, RegisteredModel
 
 @transaction.atomic(durable=True)
 def note_model_gone(model: RegisteredModel, *, holder: str, by: User) -> None:
-    """MLflow says that there is no such model any more.
+    """Mark a model and its versions as deleted in MLflow.
 
     Raises:
-        LeaseLost: another worker reads the registry now.
+        LeaseLost: Another worker is syncing the registry.
     """
     leased_sync(model.registry, holder)
     now = timezone.now()
     if RegisteredModel.objects.filter(pk=model.pk, gone_at=None).update(gone_at=now) == 0:
         return
     count = ModelVersion.objects.filter(model=model, gone_at=None).update(gone_at=now)
-    nudge(REEVALUATE_PROJECT, model.registry.project_id)  # what would deploy them stops
+    nudge(REEVALUATE_PROJECT, model.registry.project_id)  # block their pending deployments
     find(
         model,
         FindingKind.MODEL_DELETED,
-        f"The model {model.name} was deleted in MLflow with {count} versions. Gatehouse keeps what it "
-        "took in of them.",
+        f"Model {model.name} and its {count} versions were deleted in MLflow. Gatehouse keeps the "
+        "imported data.",
         by=by,
         versions=count,
     )
@@ -39,13 +39,13 @@ def note_model_gone(model: RegisteredModel, *, holder: str, by: User) -> None:
 def note_versions_gone(
     model: RegisteredModel, numbers: Sequence[int], *, holder: str, by: User
 ) -> None:
-    """MLflow says that there are no such versions any more.
+    """Mark versions as deleted in MLflow.
 
     Raises:
-        LeaseLost: another worker reads the registry now.
+        LeaseLost: Another worker is syncing the registry.
     """
     leased_sync(model.registry, holder)
-    nudge(REEVALUATE_PROJECT, model.registry.project_id)  # what would deploy them stops
+    nudge(REEVALUATE_PROJECT, model.registry.project_id)  # block their pending deployments
     rows = ModelVersion.objects.filter(model=model, number__in=numbers, gone_at=None)
     for row in rows.order_by("number"):
         row.model = model
@@ -54,7 +54,7 @@ def note_versions_gone(
         find(
             model,
             FindingKind.VERSION_DELETED,
-            f"The version {row} was deleted in MLflow. Gatehouse keeps what it took in of it.",
+            f"Version {row} was deleted in MLflow. Gatehouse keeps the imported data.",
             by=by,
             version=row,
         )

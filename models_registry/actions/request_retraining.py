@@ -1,4 +1,4 @@
-"""Somebody asks for a model to be trained again."""
+"""Request retraining of a model."""
 
 from datetime import datetime, timedelta
 
@@ -33,20 +33,20 @@ def request_retraining(
     for_monitor: bool = False,
     by: User,
 ) -> RetrainingRequest:
-    """Let a worker have the model trained again.
+    """Create a retraining request and queue it for a worker.
 
     Args:
-        override: why the cooldown is not waited for; only those who run the project may say so.
-        for_monitor: a monitor made the service account ask.
+        override: Reason for overriding the cooldown. Requires ``manage_project``.
+        for_monitor: Whether a service account is acting for a monitor.
 
     Raises:
-        NotPermitted: with neither ``register_artifact`` nor ``manage_project``; or with an override
-            and without ``manage_project``.
-        InvalidInput: there is no reason, or it is too long.
-        NoTrigger: nobody has said how it is trained again, or that is switched off.
-        AlreadyAsked: the model has an open request.
-        CoolingDown: it was trained again only lately.
-        NotNow: the model was deleted in MLflow.
+        NotPermitted: The user has neither ``register_artifact`` nor ``manage_project``, or may not
+            override the cooldown.
+        InvalidInput: The reason is empty or too long.
+        NoTrigger: The model has no enabled trigger.
+        RetrainingAlreadyRequested: The model has an open request.
+        CooldownActive: The model was retrained recently.
+        InvalidRetrainingState: The model was deleted in MLflow.
     """
     return open_retraining_request(
         model, reason=reason, override=override, for_monitor=for_monitor, by=by
@@ -60,7 +60,7 @@ def open_retraining_request(
     model = locked(model)
     project = model.registry.project
     require_asking(by, project)
-    reason = said("reason", reason, what="Say why it should be trained again.")
+    reason = said("reason", reason, what="Enter a reason for retraining.")
     if override.strip():
         override = said("override", override, what="")
         require(Permission.MANAGE_PROJECT, by, project)
@@ -80,7 +80,7 @@ def open_retraining_request(
         try_at=now,
         expires_at=now + timedelta(seconds=trigger.timeout_seconds),
     )
-    with refusing_duplicates("model", f"{model} has an open retraining request already."):
+    with refusing_duplicates("model", f"{model} already has an open retraining request."):
         row.save(force_insert=True)
     _record(row, by)
     nudge_retraining(row.pk)
@@ -107,23 +107,23 @@ def _record(row: RetrainingRequest, by: User) -> None:
 def _origin(by: User, *, for_monitor: bool) -> Origin:
     if by.is_person:
         if for_monitor:
-            raise InvalidInput.of("origin", "A monitor asks with a service account's token.")
+            raise InvalidInput.of("origin", "The monitor origin requires a service account token.")
         return Origin.PERSON
     return Origin.MONITOR if for_monitor else Origin.MACHINE
 
 
 def _trigger_of(model: RegisteredModel) -> RetrainingTrigger:
     if model.gone_at is not None:
-        raise NotNow(f"The model {model} was deleted in MLflow, so no version could come back.")
+        raise NotNow(f"Cannot retrain {model} because it was deleted in MLflow.")
     trigger = RetrainingTrigger.objects.of_model(model)
     if trigger is None:
         raise NoTrigger(
-            f"Nobody has said yet how {model} is trained again. A project administrator names the "
-            "pipeline, workflow, job or webhook to call."
+            f"{model} has no retraining trigger. Ask a project administrator to configure a "
+            "pipeline, workflow, job or webhook."
         )
     if not trigger.is_active:
         raise NoTrigger(
-            f"Training {model} again is switched off. A project administrator can switch it on."
+            f"The retraining trigger for {model} is disabled. Ask a project administrator to enable it."
         )
     return trigger
 
@@ -132,21 +132,21 @@ def _refuse_second(model: RegisteredModel) -> None:
     row = RetrainingRequest.objects.open().filter(model=model).first()
     if row is not None:
         raise AlreadyAsked(
-            f"{row.label} for {model} is open ({row.get_state_display().lower()}); a model has one at a "
-            "time. It ends when its version comes back, fails, runs out or is withdrawn.",
+            f"{model} already has an open retraining request, {row.label} "
+            f"({row.get_state_display().lower()}). Wait for it to end, or withdraw it.",
             extra={"open_request": row.pk},
         )
 
 
 def _refuse_heat(model: RegisteredModel, trigger: RetrainingTrigger, override: str) -> bool:
-    """Return whether the cooldown is overridden."""
+    """Enforce the cooldown and return whether it was overridden."""
     until: datetime | None = cools_until(model, trigger)
     if until is None:
         return False
     if override:
         return True
     raise CoolingDown(
-        f"{model} was trained again only lately; the next time is possible from "
-        f"{until:%Y-%m-%d %H:%M} UTC on. Who runs the project may ask before, and say why.",
+        f"{model} is in its retraining cooldown until {until:%Y-%m-%d %H:%M} UTC. A project "
+        "administrator can override the cooldown with a reason.",
         extra={"possible_from": until.isoformat().replace("+00:00", "Z")},
     )

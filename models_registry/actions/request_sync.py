@@ -1,4 +1,4 @@
-"""Somebody wants a registry to be read now."""
+"""Request an immediate registry sync."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -14,17 +14,18 @@ from models_registry.queue import nudge_sync
 
 @transaction.atomic(durable=True)
 def request_sync(registry: Registry, *, by: User) -> None:
-    """Let a worker compare everything in the registry now.
+    """Queue a full sync of the registry.
 
     Raises:
-        NotPermitted: without ``manage_project``.
-        RegistryPaused: the registry is switched off.
+        NotPermitted: The user lacks ``manage_project``.
+        RegistryPaused: The registry is disabled.
     """
     sync = Sync.objects.select_for_update(no_key=True).get(pk=registry.pk)
     require(Permission.MANAGE_PROJECT, by, registry.project)
     if not registry.is_active:
         raise RegistryPaused(
-            f"The registry {registry} is switched off. A project administrator can switch it on."
+            f"Cannot sync registry {registry} because it is disabled. Ask a project administrator "
+            "to enable it."
         )
     sync.due_at = timezone.now()
     sync.save(update_fields=["due_at"])

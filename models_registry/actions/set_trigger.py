@@ -1,4 +1,4 @@
-"""How a model, or every model of a project, is trained again."""
+"""Create and update retraining triggers."""
 
 import re
 from dataclasses import dataclass, field
@@ -52,7 +52,7 @@ _WITH_REF: Final = (*_GITLAB, TriggerKind.GITHUB)
 
 @dataclass(frozen=True, kw_only=True)
 class TriggerSpec:
-    """What a trigger is to be; the fields are those of :class:`RetrainingTrigger`."""
+    """Settings of a trigger. The fields match :class:`RetrainingTrigger`."""
 
     kind: str
     address: str
@@ -68,22 +68,22 @@ class TriggerSpec:
 def create_trigger(
     project: Project, model: RegisteredModel | None, spec: TriggerSpec, *, by: User
 ) -> RetrainingTrigger:
-    """Say how the model is trained again; without a model, all that have no trigger of their own.
+    """Create a trigger for the model, or the project's default trigger if ``model`` is None.
 
     Raises:
-        NotPermitted: without ``manage_project``.
-        TriggerUnfit, InvalidInput: a field does not fit.
-        AlreadyExists: there is one already.
+        NotPermitted: The user lacks ``manage_project``.
+        InvalidTrigger, InvalidInput: A field is invalid.
+        AlreadyExists: A trigger already exists.
     """
     project = locked(project)
     require(Permission.MANAGE_PROJECT, by, project)
     if model is not None and model.registry.project_id != project.pk:
-        raise TriggerUnfit.of("model", f"The project {project} has no such model.")
+        raise TriggerUnfit.of("model", f"The model does not belong to project {project}.")
     trigger = RetrainingTrigger(project=project, model=model, created_by=by)
     _fill(trigger, spec)
     _check(trigger)
     bind_secret(trigger_ref(trigger), field="secret", by=by)
-    with refusing_duplicates("model", f"There is a trigger for {trigger.whose} already."):
+    with refusing_duplicates("model", f"A trigger for {trigger.whose} already exists."):
         trigger.save(force_insert=True)
     record(
         RetrainingEvent.TRIGGER_CREATED,
@@ -99,11 +99,11 @@ def create_trigger(
 
 @transaction.atomic(durable=True)
 def change_trigger(trigger: RetrainingTrigger, spec: TriggerSpec, *, by: User) -> RetrainingTrigger:
-    """Change it; open requests go on with what it is then. The same again changes nothing.
+    """Update a trigger. Open requests continue with the new settings.
 
     Raises:
-        NotPermitted: without ``manage_project``.
-        TriggerUnfit, InvalidInput: a field does not fit.
+        NotPermitted: The user lacks ``manage_project``.
+        InvalidTrigger, InvalidInput: A field is invalid.
     """
     project = locked(trigger.project)
     require(Permission.MANAGE_PROJECT, by, project)
@@ -112,9 +112,9 @@ def change_trigger(trigger: RetrainingTrigger, spec: TriggerSpec, *, by: User) -
     _fill(trigger, spec)
     _check(trigger)
     changed = {
-        name: [was, getattr(trigger, name)]
-        for name, was in before.items()
-        if was != getattr(trigger, name)
+        name: [old_value, getattr(trigger, name)]
+        for name, old_value in before.items()
+        if old_value != getattr(trigger, name)
     }
     if not changed:
         return trigger
@@ -145,55 +145,59 @@ def _check(trigger: RetrainingTrigger) -> None:
     check_fields(trigger, "kind", "address", "ref", "secret", "cooldown_seconds", "timeout_seconds")
     _check_address(trigger)
     if trigger.kind in _WITH_REF and not trigger.ref:
-        raise TriggerUnfit.of("ref", "Name the branch or tag whose pipeline is run, such as main.")
+        raise TriggerUnfit.of(
+            "ref", "Enter the branch or tag to run the pipeline on, such as main."
+        )
     slug = trigger.project.slug
     if trigger.secret != slug and not trigger.secret.startswith(f"{slug}."):
         raise TriggerUnfit.of(
             "secret",
-            f"Name the file that holds the secret; its name is {slug!r} or begins with '{slug}.', so "
-            "that no project uses another's.",
+            f"The secret file name must be {slug!r} or start with '{slug}.'. This prevents "
+            "projects from using each other's secrets.",
         )
     _check_parameters(trigger.parameters)
 
 
 def _check_address(trigger: RetrainingTrigger) -> None:
-    """Refuse what can be known to be wrong without looking the name up; the worker does that each time."""
+    """Validate the URL without a DNS lookup. Workers check the resolved address on every call."""
     try:
         refuse_literal(check_url(trigger.address))
-    except OutgoingRefused as refusal:
-        raise TriggerUnfit.of("address", refusal.sentence) from refusal
+    except OutgoingRefused as error:
+        raise TriggerUnfit.of("address", error.sentence) from error
     parts = urlsplit(trigger.address)
-    form, example = _PATHS.get(TriggerKind(trigger.kind), (None, ""))
-    if form is not None and (not form.match(parts.path) or parts.query or ".." in parts.path):
+    pattern, example = _PATHS.get(TriggerKind(trigger.kind), (None, ""))
+    if pattern is not None and (not pattern.match(parts.path) or parts.query or ".." in parts.path):
         raise TriggerUnfit.of(
             "address",
-            f"For a {trigger.get_kind_display()} use an address like {example}.",
+            f"Invalid URL for {trigger.get_kind_display()}. Enter a URL like {example}.",
         )
 
 
-def _check_parameters(given: object) -> None:
-    if not isinstance(given, dict) or len(given) > MOST_PARAMETERS:
+def _check_parameters(parameters: object) -> None:
+    if not isinstance(parameters, dict) or len(parameters) > MOST_PARAMETERS:
         raise TriggerUnfit.of(
-            "parameters", f"Use at most {MOST_PARAMETERS} names with a text each."
+            "parameters", f"Enter at most {MOST_PARAMETERS} parameters, each with a string value."
         )
-    for name, value in given.items():
+    for name, value in parameters.items():
         if not isinstance(name, str) or not _NAME.fullmatch(name):
             raise TriggerUnfit.of(
-                "parameters", f"{name!r:.80} is no name: use letters, digits and underscores."
+                "parameters",
+                f"Invalid parameter name {name!r:.80}. Use letters, digits and underscores.",
             )
         if name.lower().startswith(_RESERVED):
             raise TriggerUnfit.of(
-                "parameters", f"Names that begin with {_RESERVED} are Gatehouse's own: {name}."
+                "parameters",
+                f"Cannot use the parameter name {name} because the prefix {_RESERVED} is reserved.",
             )
         if not isinstance(value, str) or len(value) > LONGEST_VALUE or not value.isprintable():
             raise TriggerUnfit.of(
                 "parameters",
-                f"{name}: use one line of text with at most {LONGEST_VALUE} characters.",
+                f"The value of {name} must be a single line of at most {LONGEST_VALUE} characters.",
             )
 
 
 def _settings(trigger: RetrainingTrigger) -> dict[str, Any]:
-    """Return what auditors compare; secrets are named, never told."""
+    """Return the settings for the audit event. Includes the secret's name, never its value."""
     return {
         "secret": trigger.secret,
         "parameters": sorted(trigger.parameters),

@@ -1,4 +1,4 @@
-"""Somebody looked at a finding and says what became of it."""
+"""Resolve a model finding."""
 
 from django.db import transaction
 from django.utils import timezone
@@ -17,12 +17,12 @@ LONGEST_COMMENT = 2000
 
 @transaction.atomic(durable=True)
 def settle_finding(finding: Finding, *, comment: str, by: User) -> Finding:
-    """Settle the finding. What changed in MLflow is not undone by that.
+    """Resolve the finding. This does not undo the change in MLflow.
 
     Raises:
-        NotPermitted: without ``manage_project``.
-        AlreadySettled: somebody did before.
-        InvalidInput: the comment is empty or too long.
+        NotPermitted: The user lacks ``manage_project``.
+        FindingAlreadyResolved: The finding is already resolved.
+        InvalidInput: The comment is empty or too long.
     """
     row = (
         Finding.objects.select_for_update(of=("self",), no_key=True)
@@ -31,13 +31,15 @@ def settle_finding(finding: Finding, *, comment: str, by: User) -> Finding:
     )
     model = row.model
     if model is None:
-        raise AlreadySettled("What runs settles its findings by itself, or they are accepted.")
+        raise AlreadySettled(
+            "Live state findings cannot be resolved manually. Fix the cause or accept the risk."
+        )
     require(Permission.MANAGE_PROJECT, by, model.registry.project)
     if row.state == FindingState.SETTLED:
-        raise AlreadySettled("Somebody settled this finding before; its comment says why.")
+        raise AlreadySettled("This finding is already resolved.")
     row.comment = check_text("comment", comment, longest=LONGEST_COMMENT).strip()
     if not row.comment:
-        raise InvalidInput.of("comment", "Say what became of it.")
+        raise InvalidInput.of("comment", "Describe how the finding was resolved.")
     row.state, row.settled_at, row.settled_by = FindingState.SETTLED, timezone.now(), by
     row.save(update_fields=["state", "comment", "settled_at", "settled_by"])
     record(

@@ -1,4 +1,4 @@
-"""A webhook of MLflow says that something changed: a hint, looked at by a worker at once."""
+"""Receive an MLflow webhook and queue a sync of the affected model."""
 
 from collections.abc import Mapping
 from uuid import UUID
@@ -15,23 +15,23 @@ from models_registry.webhooks import Delivery, delivery_of
 
 
 def take_delivery(key: UUID, headers: Mapping[str, str], body: bytes) -> str:
-    """Take a delivery; return what was done with it. Nothing that it says is believed.
+    """Verify a delivery and return a message that describes the outcome.
 
-    No account calls: the signature is the permission. A hint is no change of what is known, so it leaves
-    no event; what the worker then finds does.
+    The signature authenticates the request. The payload is only a hint, so no audit event is
+    recorded until the sync finds a change.
 
     Raises:
-        UnknownWebhook: no registry takes webhooks at this address.
-        WebhookRefused: not signed as it should be, or too old.
+        UnknownWebhook: No registry accepts webhooks at this URL.
+        WebhookRejected: The signature is invalid or too old.
     """
     registry = Registry.objects.read().filter(webhook_key=key).first()
     if registry is None or not registry.webhook_secret:
-        raise UnknownWebhook("No registry takes webhooks at this address.")
+        raise UnknownWebhook("No registry accepts webhooks at this URL.")
     try:
         secret = load_registry_secret(registry, "webhook_secret")
     except RegistryRefused as error:
         raise WebhookRefused(
-            "The secret of this registry's webhooks cannot be read, so no signature can be checked."
+            "Cannot verify the signature because the registry's webhook secret is unreadable."
         ) from error
     return _keep(registry, delivery_of(headers, body, secret))
 
@@ -44,11 +44,11 @@ def _keep(registry: Registry, delivery: Delivery) -> str:
         defaults={"entity": delivery.entity, "action": delivery.action},
     )
     if not is_new:
-        return "This delivery was taken before."
+        return "Ignored: duplicate delivery."
     if not delivery.model:
-        return "Taken; it is a test, or not about a model, so nothing follows from it."
+        return "Ignored: the delivery is a test or is not about a model."
     if not belongs(delivery.model, registry.name_pattern):
-        return "Taken; the model does not belong to this registry's project."
+        return "Ignored: the model does not match the registry's name patterns."
     Hint.objects.get_or_create(registry=registry, model_name=delivery.model)
     nudge_hints(registry.pk)
-    return "Taken; the model is looked at now."
+    return "Accepted: the model is queued for sync."

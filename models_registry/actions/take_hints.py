@@ -1,4 +1,4 @@
-"""A worker takes the hints of a registry, to look at the models that they name."""
+"""Dequeue the names of models that need a sync."""
 
 from django.db import transaction
 
@@ -8,10 +8,10 @@ from models_registry.models import Hint, Registry
 
 @transaction.atomic(durable=True)
 def take_hints(registry: Registry, *, holder: str) -> list[str]:
-    """Return the names and forget the hints: should the worker die now, the next full comparison sees all.
+    """Delete the hints and return their model names. After a crash, the next full sync catches up.
 
     Raises:
-        LeaseLost: another worker reads the registry now.
+        LeaseLost: Another worker is syncing the registry.
     """
     waiting = Hint.objects.filter(registry=registry)
     if not waiting.exists():

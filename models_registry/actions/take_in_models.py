@@ -1,4 +1,4 @@
-"""Registered models as MLflow shows them now: new ones become artifacts, changes are written down."""
+"""Import registered models from MLflow as artifacts and record changes to them."""
 
 from collections.abc import Sequence
 
@@ -19,42 +19,42 @@ from models_registry.naming import artifact_name
 
 @transaction.atomic(durable=True)
 def take_in_models(registry: Registry, seen: Sequence[ModelSeen], *, holder: str, by: User) -> None:
-    """Compare some models with what is known of them. The same again changes nothing.
+    """Create or update the given models. Idempotent.
 
     Raises:
-        LeaseLost: another worker reads the registry now.
+        LeaseLost: Another worker is syncing the registry.
     """
     leased_sync(registry, holder)
     rows = RegisteredModel.objects.filter(
-        registry=registry, gone_at=None, name__in=[each.name for each in seen]
+        registry=registry, gone_at=None, name__in=[remote_model.name for remote_model in seen]
     )
-    known = {row.name: row for row in rows}
-    for each in seen:
-        row = known.get(each.name)
+    existing = {row.name: row for row in rows}
+    for remote_model in seen:
+        row = existing.get(remote_model.name)
         if row is not None:
             row.registry = registry
-            if _is_another(row, each):
+            if _is_another(row, remote_model):
                 _replaced(row, by=by)
                 row = None
         if row is None:
-            _take_in(registry, each, by=by)
-        elif row.fingerprint != each.fingerprint:
-            _follow(row, each, by=by)
+            _take_in(registry, remote_model, by=by)
+        elif row.fingerprint != remote_model.fingerprint:
+            _follow(row, remote_model, by=by)
 
 
 @transaction.atomic(durable=True)
 def rename_model(model: RegisteredModel, seen: ModelSeen, *, holder: str, by: User) -> None:
-    """MLflow calls the model otherwise now. Here it stays the same thing, and keeps its artifact."""
+    """Apply a rename from MLflow. The model keeps its identity and artifact."""
     leased_sync(model.registry, holder)
     _rename(model, model.name, seen.name, by=by)
 
 
 @transaction.atomic(durable=True)
 def swap_names(one: RegisteredModel, other: RegisteredModel, *, holder: str, by: User) -> None:
-    """In MLflow each of two models has the other's name now. Here both stay the same things."""
+    """Swap the names of two models, as was done in MLflow. Both keep their identity."""
     leased_sync(one.registry, holder)
     first, second = one.name, other.name
-    # No two models of a registry have one name at a time; no name in MLflow has a colon.
+    # Use a temporary name to satisfy the unique constraint. MLflow names cannot contain a colon.
     one.name = f":{one.pk}"
     one.save(update_fields=["name"])
     _rename(other, second, first, by=by)
@@ -68,16 +68,16 @@ def _rename(model: RegisteredModel, before: str, after: str, *, by: User) -> Non
     find(
         model,
         FindingKind.MODEL_RENAMED,
-        f"The model {before} is called {after} in MLflow now. Here it stays the same artifact.",
+        f"Model {before} was renamed to {after} in MLflow. Its artifact in Gatehouse is unchanged.",
         by=by,
         before=before,
         after=after,
     )
 
 
-def _is_another(row: RegisteredModel, seen: ModelSeen) -> bool:
-    """Return whether the name stands for a model that was made later: the old one was deleted."""
-    before, now = row.created_in_mlflow_at, seen.created_at
+def _is_another(row: RegisteredModel, remote: ModelSeen) -> bool:
+    """Return whether the model was deleted and a new one was created with the same name."""
+    before, now = row.created_in_mlflow_at, remote.created_at
     return before is not None and now is not None and before != now
 
 
@@ -86,29 +86,29 @@ def _replaced(row: RegisteredModel, *, by: User) -> None:
     row.gone_at = now
     row.save(update_fields=["gone_at"])
     ModelVersion.objects.filter(model=row, gone_at=None).update(gone_at=now)
-    nudge(REEVALUATE_PROJECT, row.registry.project_id)  # what would deploy them stops
+    nudge(REEVALUATE_PROJECT, row.registry.project_id)  # block their pending deployments
     find(
         row,
         FindingKind.NUMBER_REUSED,
-        f"The model {row.name} was deleted in MLflow, and another model has its name now. Everything "
-        "that was taken in of the first one stays; the other is a new artifact.",
+        f"Model {row.name} was deleted in MLflow and its name was reused. Gatehouse keeps the "
+        "imported data and imports the new model as a separate artifact.",
         by=by,
     )
 
 
-def _take_in(registry: Registry, seen: ModelSeen, *, by: User) -> RegisteredModel:
+def _take_in(registry: Registry, remote: ModelSeen, *, by: User) -> RegisteredModel:
     artifact = Artifact.objects.create(
         project_id=registry.project_id,
-        name=artifact_name(registry, seen.name),
+        name=artifact_name(registry, remote.name),
         kind=ArtifactKind.MODEL,
     )
     model = RegisteredModel(
         registry=registry,
         artifact=artifact,
-        name=seen.name,
-        created_in_mlflow_at=seen.created_at,
+        name=remote.name,
+        created_in_mlflow_at=remote.created_at,
     )
-    _write(model, seen)
+    _write(model, remote)
     model.save(force_insert=True)
     record(
         ModelEvent.MODEL_TAKEN_IN,
@@ -116,56 +116,59 @@ def _take_in(registry: Registry, seen: ModelSeen, *, by: User) -> RegisteredMode
         by=by,
         artifact=artifact.name,
         registry=registry.name,
-        aliases=[f"{alias} → {number}" for alias, number in sorted(seen.aliases.items())],
+        aliases=[f"{alias} → {number}" for alias, number in sorted(remote.aliases.items())],
     )
     return model
 
 
-def _follow(model: RegisteredModel, seen: ModelSeen, *, by: User) -> None:
+def _follow(model: RegisteredModel, remote: ModelSeen, *, by: User) -> None:
     before, changed = dict(model.aliases), []
-    if model.description != seen.description:
-        changed.append("its description")
-    if model.tags != seen.tags:
-        changed.append("its tags")
-    _write(model, seen)
+    if model.description != remote.description:
+        changed.append("description")
+    if model.tags != remote.tags:
+        changed.append("tags")
+    _write(model, remote)
     model.save(update_fields=["description", "tags", "aliases", "fingerprint"])
-    for alias in sorted(before.keys() | seen.aliases.keys()):
-        was, now = before.get(alias), seen.aliases.get(alias)
-        if was != now:
-            changed.append(f"the alias {alias} from {was or 'nothing'} to {now or 'nothing'}")
-            _judge_alias(model, alias, was, now, by=by)
+    for alias in sorted(before.keys() | remote.aliases.keys()):
+        old_version, now = before.get(alias), remote.aliases.get(alias)
+        if old_version != now:
+            changed.append(f"alias {alias} from {old_version or 'none'} to {now or 'none'}")
+            _judge_alias(model, alias, old_version, now, by=by)
     if changed:
         record(ModelEvent.MODEL_CHANGED, subject=model, by=by, what=", ".join(changed))
 
 
 def _judge_alias(
-    model: RegisteredModel, alias: str, was: int | None, now: int | None, *, by: User
+    model: RegisteredModel, alias: str, old_version: int | None, now: int | None, *, by: User
 ) -> None:
-    """Open a finding unless the portal itself asked for this."""
-    ours = ordered_last(model, alias)
-    if ours is not None and ours.version.number == now:
+    """Open a finding unless Gatehouse requested the alias change."""
+    last_order = ordered_last(model, alias)
+    if last_order is not None and last_order.version.number == now:
         return
-    if was is None:
-        kind, what = FindingKind.ALIAS_SET, f"was set to version {now}"
+    if old_version is None:
+        kind, change = FindingKind.ALIAS_SET, f"was set to version {now}"
     elif now is None:
-        kind, what = FindingKind.ALIAS_REMOVED, f"was taken from version {was}"
+        kind, change = FindingKind.ALIAS_REMOVED, f"was removed from version {old_version}"
     else:
-        kind, what = FindingKind.ALIAS_MOVED, f"was moved from version {was} to version {now}"
-    number = now or was or 0
+        kind, change = (
+            FindingKind.ALIAS_MOVED,
+            f"was moved from version {old_version} to version {now}",
+        )
+    number = now or old_version or 0
     version = ModelVersion.objects.filter(model=model, number=number).first()
     find(
         model,
         kind,
-        f"The alias {alias} of {model.name} {what} in MLflow, and not by Gatehouse.",
+        f"Alias {alias} of {model.name} {change} in MLflow, outside Gatehouse.",
         by=by,
         version=version,
         environment=environment_of(model, alias),
         alias=alias,
-        before=was,
+        before=old_version,
         after=now,
     )
 
 
-def _write(model: RegisteredModel, seen: ModelSeen) -> None:
-    model.description, model.tags = seen.description, seen.tags
-    model.aliases, model.fingerprint = seen.aliases, seen.fingerprint
+def _write(model: RegisteredModel, remote: ModelSeen) -> None:
+    model.description, model.tags = remote.description, remote.tags
+    model.aliases, model.fingerprint = remote.aliases, remote.fingerprint

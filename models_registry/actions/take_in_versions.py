@@ -1,4 +1,4 @@
-"""New model versions: what MLflow says of them and of their runs is kept before it can be redacted."""
+"""Snapshot new model versions and their runs before MLflow can redact them."""
 
 from collections.abc import Mapping, Sequence
 
@@ -24,22 +24,22 @@ def take_in_versions(
     holder: str,
     by: User,
 ) -> int:
-    """Take in those versions that are not known yet; return how many there were.
+    """Import new versions and return the count.
 
-    Each becomes an artifact version when its digest is known: a worker is asked to read its files.
+    Queues a job that reads their files. Each becomes an artifact version once its digest is known.
 
     Raises:
-        LeaseLost: another worker reads the registry now.
+        LeaseLost: Another worker is syncing the registry.
     """
     leased_sync(registry, holder)
     models = _models(registry, seen)
-    known = set(
+    existing = set(
         ModelVersion.objects.filter(model__in=models.values()).values_list("model_id", "number")
     )
     rows = [
-        version_row(model, each, runs.get(each.run_id))
-        for each in seen
-        if (model := models.get(each.model)) and (model.pk, each.number) not in known
+        version_row(model, version, runs.get(version.run_id))
+        for version in seen
+        if (model := models.get(version.model)) and (model.pk, version.number) not in existing
     ]
     ModelVersion.objects.bulk_create(rows)
     for row in rows:
@@ -59,8 +59,8 @@ def take_in_versions(
     return len(rows)
 
 
-def _models(registry: Registry, seen: Sequence[VersionSeen]) -> dict[str, RegisteredModel]:
-    names = {each.model for each in seen}
+def _models(registry: Registry, versions: Sequence[VersionSeen]) -> dict[str, RegisteredModel]:
+    names = {version.model for version in versions}
     rows = RegisteredModel.objects.filter(registry=registry, gone_at=None, name__in=names)
     models = {row.name: row for row in rows}
     for row in models.values():
@@ -69,5 +69,5 @@ def _models(registry: Registry, seen: Sequence[VersionSeen]) -> dict[str, Regist
 
 
 def _people(row: ModelVersion) -> dict[str, str]:
-    people = {"trained_by": row.trained_by, "registered_by": row.registered_by}
-    return {role: name for role, name in people.items() if name}
+    authors = {"trained_by": row.trained_by, "registered_by": row.registered_by}
+    return {role: name for role, name in authors.items() if name}

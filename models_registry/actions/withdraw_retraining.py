@@ -1,4 +1,4 @@
-"""A retraining request is withdrawn."""
+"""Withdraw a retraining request."""
 
 from django.db import transaction
 
@@ -13,18 +13,18 @@ from models_registry.states import RetrainingVerb
 
 @transaction.atomic(durable=True)
 def withdraw_retraining(request: RetrainingRequest, *, comment: str, by: User) -> RetrainingRequest:
-    """Want it no more. What the tool has begun goes on there; its version is not linked.
+    """Withdraw the request. A started run continues, but its version is not linked.
 
     Raises:
-        NotPermitted: it is somebody else's, and without ``manage_project``.
-        NotNow: it has ended.
-        InvalidInput: there is no comment, or it is too long.
+        NotPermitted: The user is not the requester and lacks ``manage_project``.
+        InvalidRetrainingState: The request has ended.
+        InvalidInput: The comment is empty or too long.
     """
     row = locked_request(request.pk)
     is_own = row.requested_by_id == by.pk
     needed = Permission.VIEW_PROJECT if is_own else Permission.MANAGE_PROJECT
     require(needed, by, row.model.registry.project)
-    comment = said("comment", comment, what="Say why it is not wanted any more.")
+    comment = said("comment", comment, what="Enter a reason for withdrawing the request.")
     return withdraw_locked_retraining(row, comment=comment, by=by)
 
 
@@ -33,8 +33,8 @@ def withdraw_locked_retraining(
 ) -> RetrainingRequest:
     """Withdraw a request that the calling action has locked and authorized."""
     move(row, RetrainingVerb.WITHDRAW)
-    row.sentence = "It was withdrawn." + (
-        " What was begun in the tool goes on there." if row.called_at else ""
+    row.sentence = "The request was withdrawn." + (
+        " Any run that already started continues in the training tool." if row.called_at else ""
     )
     row.save()
     record(

@@ -1,1 +1,1 @@
-"""The REST API of the models registry."""
+"""REST API of the model registry app."""

@@ -1,4 +1,4 @@
-"""What changed in MLflow without the portal."""
+"""API for model findings and environment aliases."""
 
 from typing import Any
 
@@ -18,7 +18,7 @@ from models_registry.models import Finding, FindingKind, FindingState
 
 
 class FindingSerializer(serializers.Serializer[Any]):
-    """Something that changed in MLflow without the portal."""
+    """A change made in MLflow outside Gatehouse."""
 
     id = serializers.IntegerField()
     project = serializers.CharField(source="model.registry.project.slug")
@@ -35,7 +35,7 @@ class FindingSerializer(serializers.Serializer[Any]):
 
 
 class SettlementSerializer(StrictSerializer):
-    """What became of it."""
+    """The resolution of a finding."""
 
     comment = Text(max_length=LONGEST_COMMENT)
 
@@ -44,17 +44,17 @@ class AliasSerializer(serializers.Serializer[Any]):
     """The alias that is set in MLflow when a model version was verified in the environment."""
 
     environment = serializers.CharField()
-    alias = serializers.CharField(help_text="Empty: none is set.")
+    alias = serializers.CharField(help_text="Empty if no alias is set.")
 
 
 class WantedAliasSerializer(StrictSerializer):
-    """The alias to be set; empty for none."""
+    """The alias to use. An empty string disables the alias."""
 
     alias = Text(max_length=100, allow_blank=True)
 
 
 class FindingFilter(filters.FilterSet):
-    """Which findings."""
+    """Filters for model findings."""
 
     kind = filters.MultipleChoiceFilter(choices=FindingKind.choices)
     state = filters.ChoiceFilter(choices=FindingState.choices)
@@ -70,12 +70,12 @@ class FindingsView(Endpoint):
 
     @call(
         "model findings",
-        "List what changed in MLflow without the portal",
+        "List model findings",
         name="model_findings_list",
         answer=FindingSerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
-        """Newest first."""
+        """Returns changes made in MLflow outside Gatehouse, newest first."""
         rows = Finding.objects.filter(model__registry__project=self.project(slug))
         related = rows.select_related("model__registry__project", "version", "environment")
         return self.listed(related, FindingSerializer)
@@ -88,18 +88,18 @@ class SettleFindingView(Endpoint):
 
     @call(
         "model findings",
-        "Settle a finding",
+        "Resolve a finding",
         name="model_findings_settle",
         body=SettlementSerializer,
         answer=FindingSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Needs ``manage_project``. What changed in MLflow is not undone by that."""
+        """Requires ``manage_project``. Does not undo the change in MLflow."""
         visible = Finding.objects.of_models().visible_to(self.caller).filter(pk=pk)
         finding = one(visible, f"no model finding {pk}")
-        settled = settle_finding(finding, **self.body(SettlementSerializer), by=self.caller)
-        return Response(FindingSerializer(settled).data)
+        resolved = settle_finding(finding, **self.body(SettlementSerializer), by=self.caller)
+        return Response(FindingSerializer(resolved).data)
 
 
 class ModelAliasView(Endpoint):
@@ -109,25 +109,25 @@ class ModelAliasView(Endpoint):
 
     @call(
         "model registries",
-        "Read an environment's model alias",
+        "Get an environment's model alias",
         name="model_alias_read",
         answer=AliasSerializer,
     )
     def get(self, request: Request, slug: str, name: str) -> Response:
-        """What somebody chose, or the default."""
+        """Returns the configured alias or the default."""
         environment = self.environment(slug, name)
         return Response({"environment": environment.name, "alias": alias_of(environment)})
 
     @call(
         "model registries",
-        "Choose an environment's model alias",
+        "Set an environment's model alias",
         name="model_alias_choose",
         body=WantedAliasSerializer,
         answer=AliasSerializer,
         scope=Scope.ADMIN,
     )
     def put(self, request: Request, slug: str, name: str) -> Response:
-        """Needs ``manage_project``. Aliases that were set before stay as they are."""
+        """Requires ``manage_project``. Aliases already set in MLflow are unchanged."""
         environment = self.environment(slug, name)
         chosen = choose_alias(environment, **self.body(WantedAliasSerializer), by=self.caller)
         return Response({"environment": environment.name, "alias": chosen.alias})

@@ -1,4 +1,4 @@
-"""Registered models and their versions, as taken in from MLflow."""
+"""API for models and versions imported from MLflow."""
 
 from typing import Any
 
@@ -23,12 +23,12 @@ _OPEN = Count("findings", filter=Q(findings__state=FindingState.OPEN), distinct=
 
 
 class ModelSerializer(serializers.Serializer[Any]):
-    """A registered model; its artifact is the same thing in releases."""
+    """A registered model. Releases refer to it by its artifact."""
 
     id = serializers.IntegerField()
     project = serializers.CharField(source="registry.project.slug")
     registry = serializers.CharField(source="registry.name")
-    name = serializers.CharField(help_text="As MLflow spells it.")
+    name = serializers.CharField(help_text="The name in MLflow.")
     artifact = serializers.CharField(source="artifact.name")
     description = serializers.CharField()
     tags = serializers.DictField(child=serializers.CharField())
@@ -37,19 +37,19 @@ class ModelSerializer(serializers.Serializer[Any]):
     open_findings = serializers.IntegerField()
     former_names = serializers.ListField(child=serializers.CharField())
     gone_at = serializers.DateTimeField(
-        allow_null=True, help_text="When it was found to be deleted in MLflow."
+        allow_null=True, help_text="When its deletion in MLflow was detected."
     )
 
 
 class OneModelSerializer(ModelSerializer):
-    """A registered model, with what MLflow does not show yet."""
+    """A registered model with its pending alias updates."""
 
     unsettled = serializers.SerializerMethodField(
-        help_text="A sentence for each alias that MLflow does not show as a deployment wants it."
+        help_text="One message for each alias update that is pending or rejected."
     )
 
     def get_unsettled(self, model: RegisteredModel) -> list[str]:
-        """Return why, and whether it is tried again."""
+        """Return the status of each unfinished alias update."""
         return unsettled_orders(model)
 
 
@@ -60,7 +60,7 @@ class ModelVersionSummarySerializer(serializers.Serializer[Any]):
     model = serializers.CharField(source="model.name")
     version = serializers.IntegerField(source="number")
     artifact_version = serializers.IntegerField(source="artifact_version_id", allow_null=True)
-    digest = serializers.CharField(help_text="Empty until it is known.")
+    digest = serializers.CharField(help_text="Empty until the import is complete.")
     digest_basis = serializers.ChoiceField(DigestBasis.choices, allow_blank=True)
     intake = serializers.ChoiceField(Intake.choices)
     aliases = serializers.ListField(child=serializers.CharField())
@@ -73,22 +73,23 @@ class ModelVersionSummarySerializer(serializers.Serializer[Any]):
 
 
 class MetricSerializer(serializers.Serializer[Any]):
-    """The last value of a metric; ``said`` is what MLflow said where that is no finite number."""
+    """The latest value of a metric. ``said`` holds MLflow's value if it is not a finite number."""
 
     key = serializers.CharField()
     value = serializers.FloatField(allow_null=True)
     step = serializers.IntegerField()
-    at = serializers.IntegerField(help_text="Milliseconds of the epoch.")
+    at = serializers.IntegerField(help_text="Unix time in milliseconds.")
     said = serializers.CharField(required=False)
     dataset = serializers.CharField(required=False)
     dataset_digest = serializers.CharField(required=False)
     run = serializers.CharField(
-        required=False, help_text="The run that measured it, where that is not the version's."
+        required=False,
+        help_text="The run that logged the metric, if it is not the version's own run.",
     )
 
 
 class DatasetSerializer(serializers.Serializer[Any]):
-    """A dataset that went into the run; ``strength`` says whether its digest identifies its content."""
+    """An input dataset of the run. ``strength`` indicates whether the digest identifies the content."""
 
     name = serializers.CharField()
     digest = serializers.CharField()
@@ -99,7 +100,7 @@ class DatasetSerializer(serializers.Serializer[Any]):
     columns = serializers.ListField(child=serializers.ListField(child=serializers.CharField()))
     said = serializers.CharField(
         required=False,
-        help_text="MLflow's own digest, where the source names the state better.",
+        help_text="MLflow's own digest, if the source provides a more precise one.",
     )
 
 
@@ -112,7 +113,7 @@ class ModelFileSerializer(serializers.Serializer[Any]):
 
 
 class ModelVersionSerializer(ModelVersionSummarySerializer):
-    """A model version with the snapshot of its intake."""
+    """A model version with the snapshot taken at import."""
 
     project = serializers.CharField(source="model.registry.project.slug")
     description = serializers.CharField()
@@ -144,7 +145,7 @@ class ModelVersionSerializer(ModelVersionSummarySerializer):
 
 
 class ModelFilter(filters.FilterSet):
-    """Which models."""
+    """Filters for models."""
 
     name = filters.CharFilter()
     registry = filters.CharFilter("registry__name")
@@ -152,7 +153,7 @@ class ModelFilter(filters.FilterSet):
 
 
 class ModelVersionFilter(filters.FilterSet):
-    """Which versions."""
+    """Filters for model versions."""
 
     version = filters.NumberFilter("number")
     intake = filters.ChoiceFilter(choices=Intake.choices)
@@ -170,7 +171,7 @@ class ModelsView(Endpoint):
         "models", "List a project's models", name="models_list", answer=ModelSerializer(many=True)
     )
     def get(self, request: Request, slug: str) -> Response:
-        """As last seen in MLflow, those that are gone there too."""
+        """Returns the models as of the last sync, including those deleted in MLflow."""
         rows = RegisteredModel.objects.filter(registry__project=self.project(slug))
         return self.listed(_shown(rows), ModelSerializer)
 
@@ -178,9 +179,9 @@ class ModelsView(Endpoint):
 class ModelView(Endpoint):
     """``models/{id}/``."""
 
-    @call("models", "Read a model", name="models_read", answer=OneModelSerializer)
+    @call("models", "Get a model", name="models_read", answer=OneModelSerializer)
     def get(self, request: Request, pk: int) -> Response:
-        """As last seen in MLflow."""
+        """Returns the model as of the last sync."""
         rows = _shown(RegisteredModel.objects.visible_to(self.caller))
         return Response(OneModelSerializer(one(rows.filter(pk=pk), f"no model {pk}")).data)
 
@@ -208,10 +209,10 @@ class ModelVersionView(Endpoint):
     """``model-versions/{id}/``."""
 
     @call(
-        "models", "Read a model version", name="model_versions_read", answer=ModelVersionSerializer
+        "models", "Get a model version", name="model_versions_read", answer=ModelVersionSerializer
     )
     def get(self, request: Request, pk: int) -> Response:
-        """With the snapshot of its intake: run, parameters, metrics, data, source, files."""
+        """Includes the import snapshot: run, parameters, metrics, datasets, source and files."""
         rows = ModelVersion.objects.visible_to(self.caller).filter(pk=pk)
         related = rows.select_related("model__registry__project", "artifact_version")
         return Response(ModelVersionSerializer(one(related, f"no model version {pk}")).data)

@@ -1,4 +1,4 @@
-"""MLflow registries of a project, and how the sync with them stands."""
+"""API for model registries and their sync status."""
 
 from typing import Any
 
@@ -22,24 +22,24 @@ _FIELDS = ("tracking_url", "name_pattern", "credentials", "webhook_secret", "is_
 
 
 class SyncSerializer(serializers.Serializer[Any]):
-    """How the reading of a registry stands: what is done now, and how the last time ended."""
+    """A registry's sync progress and last result."""
 
     phase = serializers.ChoiceField(SyncPhase.choices)
-    done = serializers.IntegerField(help_text="Of the present phase.")
-    total = serializers.IntegerField(help_text="0 while it is not known.")
+    done = serializers.IntegerField(help_text="Items completed in the current phase.")
+    total = serializers.IntegerField(help_text="0 if unknown.")
     result = serializers.ChoiceField(SyncResult.choices, help_text="How the last sync ended.")
     sentence = serializers.CharField()
     began_at = serializers.DateTimeField(allow_null=True)
     ended_at = serializers.DateTimeField(allow_null=True)
     succeeded_at = serializers.DateTimeField(allow_null=True)
     due_at = serializers.DateTimeField()
-    failures = serializers.IntegerField(help_text="In a row.")
+    failures = serializers.IntegerField(help_text="Number of consecutive failures.")
     models_seen = serializers.IntegerField()
     versions_seen = serializers.IntegerField()
 
 
 class RegistrySerializer(serializers.Serializer[Any]):
-    """A registry. Secrets are files that the operator mounts; only their names are kept."""
+    """A model registry. Secrets are mounted files, and only their names are stored."""
 
     id = serializers.IntegerField()
     project = serializers.CharField(source="project.slug")
@@ -49,19 +49,19 @@ class RegistrySerializer(serializers.Serializer[Any]):
     credentials = serializers.CharField()
     webhook_secret = serializers.CharField()
     webhook_url = serializers.SerializerMethodField(
-        help_text="Where MLflow's webhooks go; taken when webhook_secret is set."
+        help_text="The URL for MLflow webhooks. Active if webhook_secret is set."
     )
     is_active = serializers.BooleanField()
     created_at = serializers.DateTimeField()
     sync = SyncSerializer()
 
     def get_webhook_url(self, registry: Registry) -> str:
-        """Return the address that a webhook of this registry calls."""
+        """Return the registry's webhook URL."""
         return address_of(registry, settings.PUBLIC_URL)
 
 
 class RegistryChangeSerializer(StrictSerializer):
-    """What may change about a registry."""
+    """The editable fields of a registry."""
 
     tracking_url = Text(max_length=500, required=False)
     name_pattern = Text(max_length=500, required=False)
@@ -78,7 +78,7 @@ class NewRegistrySerializer(RegistryChangeSerializer):
 
 
 class RegistryFilter(filters.FilterSet):
-    """Which registries."""
+    """Filters for registries."""
 
     class Meta:
         model = Registry
@@ -99,7 +99,7 @@ class RegistriesView(Endpoint):
         answer=RegistrySerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
-        """With how the sync with each stands."""
+        """Includes the sync status of each registry."""
         rows = Registry.objects.filter(project=self.project(slug))
         return self.listed(rows.select_related("project", "sync"), RegistrySerializer)
 
@@ -113,7 +113,7 @@ class RegistriesView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str) -> Response:
-        """Needs ``manage_project``. A worker begins to read it."""
+        """Requires ``manage_project``. Queues the first sync."""
         project = self.project(slug)
         fields = self.body(NewRegistrySerializer)
         name = fields.pop("name")
@@ -128,28 +128,28 @@ class RegistryView(Endpoint):
 
     @call(
         "model registries",
-        "Read a model registry",
+        "Get a model registry",
         name="model_registries_read",
         answer=RegistrySerializer,
     )
     def get(self, request: Request, pk: int) -> Response:
-        """With how the sync with it stands."""
+        """Includes the sync status."""
         return Response(RegistrySerializer(self._visible(pk)).data)
 
     @call(
         "model registries",
-        "Change a model registry",
+        "Update a model registry",
         name="model_registries_change",
         body=RegistryChangeSerializer,
         answer=RegistrySerializer,
         scope=Scope.ADMIN,
     )
     def patch(self, request: Request, pk: int) -> Response:
-        """Needs ``manage_project``. What came from it stays, whatever the pattern says now."""
+        """Requires ``manage_project``. Imported models are kept even if they no longer match the patterns."""
         registry = self._visible(pk)
-        there = {name: getattr(registry, name) for name in _FIELDS}
-        wanted = self.body(RegistryChangeSerializer, partial=True)
-        change_registry(registry, RegistrySpec(**{**there, **wanted}), by=self.caller)
+        current = {name: getattr(registry, name) for name in _FIELDS}
+        changes = self.body(RegistryChangeSerializer, partial=True)
+        change_registry(registry, RegistrySpec(**{**current, **changes}), by=self.caller)
         return Response(RegistrySerializer(self._visible(pk)).data)
 
     def _visible(self, pk: int) -> Registry:
@@ -164,13 +164,13 @@ class SyncNowView(RegistryView):
 
     @call(
         "model registries",
-        "Read a registry now",
+        "Sync a registry now",
         name="model_registries_sync",
         answer=RegistrySerializer,
         status=202,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Needs ``manage_project``. Poll the registry to see how far it is."""
+        """Requires ``manage_project``. Poll the registry for progress."""
         request_sync(self._visible(pk), by=self.caller)
         return Response(RegistrySerializer(self._visible(pk)).data, status=202)

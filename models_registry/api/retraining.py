@@ -1,4 +1,4 @@
-"""What trains models again, and the requests for it."""
+"""API for retraining triggers and requests."""
 
 from typing import Any
 
@@ -37,7 +37,7 @@ _LARGEST = 2**31 - 1
 
 
 class TriggerSerializer(serializers.Serializer[Any]):
-    """What is called to train a model again. The secret is a file that the operator mounts."""
+    """A trigger that starts retraining. The secret is a mounted file."""
 
     id = serializers.IntegerField()
     project = serializers.CharField(source="project.slug")
@@ -45,13 +45,13 @@ class TriggerSerializer(serializers.Serializer[Any]):
         source="model.name",
         default=None,
         allow_null=True,
-        help_text="Null: every model of the project that has no trigger of its own.",
+        help_text="Null for the project's default trigger.",
     )
     model_id = serializers.IntegerField(allow_null=True)
     kind = serializers.ChoiceField(TriggerKind.choices)
     address = serializers.CharField()
     ref = serializers.CharField()
-    secret = serializers.CharField(help_text="The name of the file.")
+    secret = serializers.CharField(help_text="The name of the secret file.")
     parameters = serializers.DictField(child=serializers.CharField())
     cooldown_seconds = serializers.IntegerField()
     timeout_seconds = serializers.IntegerField()
@@ -59,7 +59,7 @@ class TriggerSerializer(serializers.Serializer[Any]):
 
 
 class TriggerChangeSerializer(StrictSerializer):
-    """What may change about a trigger."""
+    """The editable fields of a trigger."""
 
     kind = Choice(TriggerKind.choices, required=False)
     address = Text(max_length=500, required=False)
@@ -72,73 +72,76 @@ class TriggerChangeSerializer(StrictSerializer):
 
 
 class NewTriggerSerializer(TriggerChangeSerializer):
-    """A trigger for one model, or without ``model`` for all that have none of their own."""
+    """A new trigger. Omit ``model`` to create the project's default trigger."""
 
-    model = Whole(required=False, allow_null=True, help_text="By id.")
+    model = Whole(required=False, allow_null=True, help_text="The model ID.")
     kind = Choice(TriggerKind.choices)
     address = Text(max_length=500)
     secret = Text(max_length=100)
 
 
 class RetrainingSerializer(serializers.Serializer[Any]):
-    """A retraining request, and how it stands."""
+    """A retraining request and its status."""
 
     id = serializers.IntegerField()
     own_id = serializers.CharField(
-        help_text="Its id in the tool; the version's tag gatehouse.retraining_request in MLflow."
+        help_text=(
+            "The ID sent to the training tool. Set it as the version's "
+            "gatehouse.retraining_request tag in MLflow."
+        )
     )
     project = serializers.CharField(source="model.registry.project.slug")
     model = serializers.CharField(source="model.name")
     model_id = serializers.IntegerField()
     state = serializers.ChoiceField(RetrainingState.choices)
     reason = serializers.CharField()
-    override = serializers.CharField(help_text="Why the cooldown was not waited for.")
+    override = serializers.CharField(help_text="The reason for overriding the cooldown.")
     origin = serializers.ChoiceField(Origin.choices)
     requested_by = serializers.CharField(source="requested_by.username")
     requested_at = serializers.DateTimeField()
     expires_at = serializers.DateTimeField()
     tool = serializers.ChoiceField(TriggerKind.choices, source="trigger.kind")
     triggered_at = serializers.DateTimeField(allow_null=True)
-    run_id = serializers.CharField(help_text="What the tool calls it.")
+    run_id = serializers.CharField(help_text="The run ID in the training tool.")
     run_url = serializers.CharField()
-    sentence = serializers.CharField(help_text="How it stands in the tool, or why it ended.")
+    sentence = serializers.CharField(help_text="The run's status, or the reason the request ended.")
     version = serializers.IntegerField(source="version.number", default=None, allow_null=True)
     version_id = serializers.IntegerField(allow_null=True)
     ended_at = serializers.DateTimeField(allow_null=True)
 
 
 class NewRetrainingSerializer(StrictSerializer):
-    """Why a model should be trained again."""
+    """A new retraining request."""
 
     reason = Text(max_length=LONGEST_TEXT)
     override = Text(
         max_length=LONGEST_TEXT,
         required=False,
         allow_blank=True,
-        help_text="Why the cooldown is not waited for; needs manage_project.",
+        help_text="The reason for overriding the cooldown. Requires manage_project.",
     )
     origin = Choice(
         [Origin.MONITOR.value],
         required=False,
-        help_text="A service account says so when a monitor made it ask.",
+        help_text="Set by a service account that acts for a monitor.",
     )
 
 
 class RetrainingWithdrawalSerializer(StrictSerializer):
-    """Why it is not wanted any more."""
+    """The reason for withdrawing a request."""
 
     comment = Text(max_length=LONGEST_TEXT)
 
 
 class ClearingSerializer(StrictSerializer):
-    """What somebody saw in the tool."""
+    """The result of manually checking whether a run started."""
 
     has_begun = serializers.BooleanField()
     comment = Text(max_length=LONGEST_TEXT)
 
 
 class RetrainingFilter(filters.FilterSet):
-    """Which requests."""
+    """Filters for retraining requests."""
 
     state = filters.MultipleChoiceFilter(choices=RetrainingState.choices)
     origin = filters.ChoiceFilter(choices=Origin.choices)
@@ -153,18 +156,18 @@ class TriggersView(Endpoint):
 
     @call(
         "retraining",
-        "List what trains a project's models again",
+        "List a project's retraining triggers",
         name="retraining_triggers_list",
         answer=TriggerSerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
-        """One for the project, and those of single models."""
+        """Returns the project's default trigger and the triggers of individual models."""
         rows = RetrainingTrigger.objects.filter(project=self.project(slug))
         return self.listed(rows.select_related("project", "model"), TriggerSerializer)
 
     @call(
         "retraining",
-        "Say what trains a model again",
+        "Create a retraining trigger",
         name="retraining_triggers_create",
         body=NewTriggerSerializer,
         answer=TriggerSerializer,
@@ -172,7 +175,7 @@ class TriggersView(Endpoint):
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str) -> Response:
-        """Needs ``manage_project``."""
+        """Requires ``manage_project``."""
         project = self.project(slug)
         fields = self.body(NewTriggerSerializer)
         model = self._model(fields.pop("model", None))
@@ -183,10 +186,12 @@ class TriggersView(Endpoint):
         if pk is None:
             return None
         visible = RegisteredModel.objects.visible_to(self.caller).select_related("registry")
-        found = visible.filter(pk=pk).first()
-        if found is None:
-            raise TriggerUnfit.of("model", f"There is no model {pk} that you may see.")
-        return found
+        model = visible.filter(pk=pk).first()
+        if model is None:
+            raise TriggerUnfit.of(
+                "model", f"Model {pk} does not exist, or you do not have access to it."
+            )
+        return model
 
 
 class TriggerView(Endpoint):
@@ -196,28 +201,28 @@ class TriggerView(Endpoint):
 
     @call(
         "retraining",
-        "Read what trains a model again",
+        "Get a retraining trigger",
         name="retraining_triggers_read",
         answer=TriggerSerializer,
     )
     def get(self, request: Request, pk: int) -> Response:
-        """Without its secret, which the portal does not keep."""
+        """Does not include the secret's value, which Gatehouse does not store."""
         return Response(TriggerSerializer(self._visible(pk)).data)
 
     @call(
         "retraining",
-        "Change what trains a model again",
+        "Update a retraining trigger",
         name="retraining_triggers_change",
         body=TriggerChangeSerializer,
         answer=TriggerSerializer,
         scope=Scope.ADMIN,
     )
     def patch(self, request: Request, pk: int) -> Response:
-        """Needs ``manage_project``. ``is_active: false`` switches it off; open requests go on."""
+        """Requires ``manage_project``. ``is_active: false`` disables the trigger. Open requests continue."""
         trigger = self._visible(pk)
-        there = {name: getattr(trigger, name) for name in FIELDS}
-        wanted = self.body(TriggerChangeSerializer, partial=True)
-        change_trigger(trigger, TriggerSpec(**{**there, **wanted}), by=self.caller)
+        current = {name: getattr(trigger, name) for name in FIELDS}
+        changes = self.body(TriggerChangeSerializer, partial=True)
+        change_trigger(trigger, TriggerSpec(**{**current, **changes}), by=self.caller)
         return Response(TriggerSerializer(self._visible(pk)).data)
 
     def _visible(self, pk: int) -> RetrainingTrigger:
@@ -251,7 +256,7 @@ class ModelRetrainingsView(Endpoint):
 
     @call(
         "retraining",
-        "Ask for a model to be trained again",
+        "Request retraining of a model",
         name="retraining_requests_create",
         body=NewRetrainingSerializer,
         answer=RetrainingSerializer,
@@ -259,13 +264,16 @@ class ModelRetrainingsView(Endpoint):
         scope=Scope.ARTIFACTS,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """Needs ``register_artifact``, or ``manage_project``. One open request per model; then a cooldown."""
+        """Requires ``register_artifact`` or ``manage_project``.
+
+        A model can have one open request, followed by a cooldown.
+        """
         visible = RegisteredModel.objects.visible_to(self.caller).filter(pk=pk)
         model = one(visible.select_related("registry__project"), f"no model {pk}")
         fields = self.body(NewRetrainingSerializer)
         for_monitor = fields.pop("origin", None) is not None
-        made = request_retraining(model, **fields, for_monitor=for_monitor, by=self.caller)
-        return Response(RetrainingSerializer(made).data, status=201)
+        retraining = request_retraining(model, **fields, for_monitor=for_monitor, by=self.caller)
+        return Response(RetrainingSerializer(retraining).data, status=201)
 
 
 class RetrainingView(Endpoint):
@@ -273,12 +281,12 @@ class RetrainingView(Endpoint):
 
     @call(
         "retraining",
-        "Read a retraining request",
+        "Get a retraining request",
         name="retraining_requests_read",
         answer=RetrainingSerializer,
     )
     def get(self, request: Request, pk: int) -> Response:
-        """With how it stands in the tool."""
+        """Includes the status of the run."""
         return Response(RetrainingSerializer(self._visible(pk)).data)
 
     def _visible(self, pk: int) -> RetrainingRequest:
@@ -301,7 +309,7 @@ class WithdrawView(RetrainingView):
         scope=Scope.ARTIFACTS,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """One's own, or with ``manage_project``. What the tool has begun goes on there."""
+        """Requires ``manage_project`` unless you are the requester. A run that already started continues."""
         withdraw_retraining(
             self._visible(pk), **self.body(RetrainingWithdrawalSerializer), by=self.caller
         )
@@ -316,18 +324,18 @@ class ClearView(RetrainingView):
 
     @call(
         "retraining",
-        "Say whether a training was begun",
+        "Report whether a training run started",
         name="retraining_requests_clear",
         body=ClearingSerializer,
         answer=RetrainingSerializer,
         scope=Scope.ARTIFACTS,
     )
     def post(self, request: Request, pk: int) -> Response:
-        """For a request in state ``unclear``. Needs ``register_artifact``, or ``manage_project``."""
+        """For a request in state ``unclear``. Requires ``register_artifact`` or ``manage_project``."""
         clear_retraining(self._visible(pk), **self.body(ClearingSerializer), by=self.caller)
         return Response(RetrainingSerializer(self._visible(pk)).data)
 
 
 def with_relations(rows: RetrainingQuerySet) -> RetrainingQuerySet:
-    """Return the requests with all that is shown of them."""
+    """Select the related rows that the serializer reads."""
     return rows.select_related("model__registry__project", "trigger", "requested_by", "version")

@@ -1,4 +1,4 @@
-"""REST addresses of the app, below /api/v1/."""
+"""API routes under /api/v1/."""
 
 from django.urls import URLPattern, URLResolver, path
 

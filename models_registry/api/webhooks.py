@@ -1,4 +1,4 @@
-"""Where MLflow's webhooks arrive."""
+"""Endpoint for MLflow webhooks."""
 
 from typing import Any
 from uuid import UUID
@@ -16,7 +16,7 @@ from models_registry.webhooks import LARGEST
 
 
 class DeliverySerializer(serializers.Serializer[Any]):
-    """A delivery of MLflow, as it sends it."""
+    """An MLflow webhook payload."""
 
     entity = serializers.CharField()
     action = serializers.CharField()
@@ -25,28 +25,28 @@ class DeliverySerializer(serializers.Serializer[Any]):
 
 
 class TakenSerializer(serializers.Serializer[Any]):
-    """What was done with it."""
+    """The outcome of a webhook delivery."""
 
     detail = serializers.CharField()
 
 
 class WebhookView(Endpoint):
-    """``mlflow-webhooks/{key}/``: no account calls here, the signature is the permission."""
+    """``mlflow-webhooks/{key}/``: authenticated by the signature instead of an account."""
 
     authentication_classes = []
     permission_classes = [AllowAny]
 
     @call(
         "model registries",
-        "Take a webhook of MLflow",
+        "Receive an MLflow webhook",
         name="mlflow_webhooks_take",
         body=DeliverySerializer,
         answer=TakenSerializer,
     )
     def post(self, request: Request, key: UUID) -> Response:
-        """Signed by MLflow over the raw bytes; only a hint that a model is to be looked at now."""
-        # Not request.data: the signature is over the bytes, and not over what they mean.
+        """MLflow signs the raw request body. A valid delivery only queues a sync of the model."""
+        # The signature covers the raw bytes, so do not use request.data.
         body: bytes = request.stream.read(LARGEST + 1) if request.stream else b""
         if len(body) > LARGEST:
-            raise WebhookRefused(f"A delivery has at most {LARGEST} bytes.")
+            raise WebhookRefused(f"The webhook body must not exceed {LARGEST} bytes.")
         return Response({"detail": take_delivery(key, request.headers, body)})

@@ -1,1 +1,1 @@
-"""Pages of the models registry."""
+"""HTML views of the model registry app."""

@@ -1,4 +1,4 @@
-"""A project's models, one model, and one version with the snapshot of its intake."""
+"""Model list, model detail and model version pages."""
 
 from typing import Any, Final
 
@@ -32,12 +32,12 @@ class ModelsPage(ProjectPage):
     tab = "models_registry:models"
 
     def context(self) -> dict[str, Any]:
-        """List the models, and how the sync with their registries stands."""
-        asked = ModelFilter(self.request.GET or None)
+        """List the models and the sync status of their registries."""
+        filter_form = ModelFilter(self.request.GET or None)
         models = RegisteredModel.objects.filter(registry__project=self.project)
-        if asked.is_bound and asked.is_valid() and asked.cleaned_data["q"]:
-            models = models.filter(name__istartswith=asked.cleaned_data["q"])
-        listed = models.select_related("registry", "artifact").annotate(
+        if filter_form.is_bound and filter_form.is_valid() and filter_form.cleaned_data["q"]:
+            models = models.filter(name__istartswith=filter_form.cleaned_data["q"])
+        annotated = models.select_related("registry", "artifact").annotate(
             newest=Max("versions__number"),
             open_findings=Count(
                 "findings", filter=Q(findings__state=FindingState.OPEN), distinct=True
@@ -46,8 +46,8 @@ class ModelsPage(ProjectPage):
         registries = Registry.objects.filter(project=self.project).select_related("sync")
         return {
             **super().context(),
-            "shown": slice_of(listed, self.request, size=PAGE_SIZE),
-            "filter": asked,
+            "shown": slice_of(annotated, self.request, size=PAGE_SIZE),
+            "filter": filter_form,
             "registries": list(registries),
             "may_manage": self.permissions.may(Permission.MANAGE_PROJECT),
         }
@@ -60,26 +60,25 @@ class ModelPage(Page):
 
     @cached_property
     def model(self) -> RegisteredModel:
-        """The model of the address; 404 for one that may not be seen."""
         visible = RegisteredModel.objects.visible_to(self.caller)
         related = visible.select_related("registry__project", "artifact")
         return get_object_or_404(related, pk=self.kwargs["pk"])
 
     def context(self) -> dict[str, Any]:
-        """Show its aliases, its versions, and what changed without the portal."""
+        """Add the model's aliases, versions and findings."""
         model, project = self.model, self.model.registry.project
         permissions = permissions_in(project, self.caller)
         retraining = retraining_of(model, permissions)
         versions = model.versions.select_related("artifact_version").defer(
             "run_tags", "parameters", "metrics", "datasets", "files", "flavours", "signature"
         )
-        shown = slice_of(versions, self.request, key="number", descending=True, size=PAGE_SIZE)
-        for version in shown.rows:
+        page = slice_of(versions, self.request, key="number", descending=True, size=PAGE_SIZE)
+        for version in page.rows:
             version.model = model
         return {
             "model": model,
             "project": project,
-            "shown": shown,
+            "shown": page,
             "aliases": sorted(model.aliases.items()),
             "unsettled": unsettled_orders(model),
             "findings": [
@@ -93,7 +92,7 @@ class ModelPage(Page):
         }
 
     def settle_form_of(self, finding: Finding) -> SettleForm:
-        """Return the form of the dialog in which the finding is settled."""
+        """Return the form for the finding's resolve dialog."""
         return SettleForm(finding)
 
 
@@ -102,39 +101,34 @@ class SettleFinding(PageAction, ModelPage):
 
     @cached_property
     def finding(self) -> Finding:
-        """The finding of the address; 404 for one that may not be seen."""
         visible = Finding.objects.of_models().visible_to(self.caller)
         related = visible.select_related("model__registry__project", "model__artifact")
         return get_object_or_404(related, pk=self.kwargs["pk"])
 
     @cached_property
     def model(self) -> RegisteredModel:
-        """The model of the finding."""
-        found = self.finding.model
-        if found is None:
+        model = self.finding.model
+        if model is None:
             raise Http404
-        return found
+        return model
 
     @cached_property
     def sent(self) -> SettleForm:
-        """What was sent."""
         return SettleForm(self.finding, self.request.POST)
 
     def form(self, data: Any = None) -> SettleForm:
-        """Return the finding's own form: the dialogs of others stay shut when it is refused."""
+        """Return this finding's form, so that only its dialog reopens on a validation error."""
         return self.sent
 
     def settle_form_of(self, finding: Finding) -> SettleForm:
-        """Return what was sent, where it belongs."""
+        """Return the bound form for the submitted finding and blank forms for the others."""
         return self.sent if finding.pk == self.finding.pk else super().settle_form_of(finding)
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Settle it."""
         settle_finding(self.finding, comment=fields["comment"], by=self.caller)
-        return "The finding is settled."
+        return "Finding resolved."
 
     def back(self) -> str:
-        """Return to the model's page."""
         return reverse("models_registry:model", args=[self.model.pk])
 
 
@@ -145,13 +139,12 @@ class ModelVersionPage(Page):
 
     @cached_property
     def version(self) -> ModelVersion:
-        """The version of the address; 404 for one that may not be seen."""
         visible = ModelVersion.objects.visible_to(self.caller)
         related = visible.select_related("model__registry__project", "artifact_version")
         return get_object_or_404(related, pk=self.kwargs["pk"])
 
     def context(self) -> dict[str, Any]:
-        """Show the snapshot, and what others say about the version."""
+        """Add the version's snapshot and the sections from other apps."""
         version, model = self.version, self.version.model
         return {
             "version": version,
@@ -161,7 +154,7 @@ class ModelVersionPage(Page):
             "inputs": version.signature.get("inputs", []),
             "outputs": version.signature.get("outputs", []),
             "findings": [
-                (each, None) for each in findings_of(Finding.objects.filter(version=version))
+                (finding, None) for finding in findings_of(Finding.objects.filter(version=version))
             ],
             "sections": sections_of(version, self.caller),
             "crumbs": crumbs_of(model),
@@ -169,13 +162,13 @@ class ModelVersionPage(Page):
 
 
 def findings_of(findings: "QuerySet[Finding]") -> list[Finding]:
-    """Return the findings that a page shows, open ones first, newest first."""
+    """Return the findings to display, open ones first and then newest first."""
     related = findings.select_related("environment__project", "version", "settled_by")
     return list(related.order_by("state", "-pk")[:MOST_FINDINGS])
 
 
 def crumbs_of(model: RegisteredModel) -> Crumbs:
-    """Return the way to a model's page, with the page."""
+    """Return the breadcrumbs up to and including the model's page."""
     project = model.registry.project
     return [
         ("Projects", reverse("catalog:projects")),

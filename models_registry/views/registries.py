@@ -1,4 +1,4 @@
-"""A project's model registries: how the sync with each stands, and its settings."""
+"""Pages for model registry settings and sync status."""
 
 from http import HTTPStatus
 from typing import Any
@@ -22,7 +22,7 @@ from models_registry.views.models import findings_of
 from models_registry.webhooks import address_of
 
 STOP_POLLING = 286
-"""htmx's word for: this part will not change any more."""
+"""HTTP status code that tells htmx to stop polling."""
 _TONES = {
     SyncResult.NEVER: ("neutral", "circle-dashed"),
     SyncResult.SUCCEEDED: ("good", "circle-check"),
@@ -38,18 +38,16 @@ class NewRegistry(FormPage, ProjectPage):
     form_class = NewRegistryForm
 
     def context(self) -> dict[str, Any]:
-        """Show the form."""
         self.require(Permission.MANAGE_PROJECT)
         return {
             **super().context(),
             "title": "New model registry",
-            "lead": "An MLflow tracking server. Its registered models become artifacts of the project.",
-            "submit_label": "Add the registry",
+            "lead": "Connect an MLflow tracking server to import its registered models as project artifacts.",
+            "submit_label": "Add registry",
             "cancel_url": reverse("models_registry:models", args=[self.project.slug]),
         }
 
     def act(self, fields: dict[str, Any]) -> HttpResponse:
-        """Add it and go there."""
         name = fields.pop("name")
         registry = create_registry(self.project, name, RegistrySpec(**fields), by=self.caller)
         return redirect("models_registry:registry", registry.pk)
@@ -62,23 +60,20 @@ class RegistryPage(ProjectPage):
 
     @cached_property
     def registry(self) -> Registry:
-        """The registry of the address; 404 for one that may not be seen."""
         visible = Registry.objects.visible_to(self.caller).select_related("project", "sync")
         return get_object_or_404(visible, pk=self.kwargs["pk"])
 
     @cached_property
     def project(self) -> Project:
-        """The project of the registry."""
         return self.registry.project
 
     @property
     def crumbs(self) -> Crumbs:
-        """The way here."""
         models = ("Models", reverse("models_registry:models", args=[self.project.slug]))
         return [*super().crumbs, models]
 
     def context(self) -> dict[str, Any]:
-        """Show its settings, how the sync stands, and what changed without the portal."""
+        """Add the registry's settings, sync status and findings."""
         registry = self.registry
         return {
             **super().context(),
@@ -94,25 +89,22 @@ class RegistryPage(ProjectPage):
 
 
 class SyncLive(RegistryPage):
-    """``/model-registries/<id>/live/``: how the sync stands, asked again while it is busy."""
+    """``/model-registries/<id>/live/``: the sync status fragment, polled during a sync."""
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Return the part of the page."""
-        standing = standing_of(self.registry)
-        status = HTTPStatus.OK if standing["is_busy"] else STOP_POLLING
-        return render(request, "models_registry/live.html", standing, status=status)
+        context = standing_of(self.registry)
+        status = HTTPStatus.OK if context["is_busy"] else STOP_POLLING
+        return render(request, "models_registry/live.html", context, status=status)
 
 
 class SyncNow(PageAction, RegistryPage):
     """``/model-registries/<id>/sync/``."""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Ask for it."""
         request_sync(self.registry, by=self.caller)
-        return "A worker reads the registry now."
+        return "Sync started."
 
     def back(self) -> str:
-        """Return to the registry's page."""
         return reverse("models_registry:registry", args=[self.registry.pk])
 
 
@@ -123,33 +115,29 @@ class EditRegistry(FormPage, RegistryPage):
     form_class = RegistryForm
 
     def form(self, data: Any = None) -> RegistryForm:
-        """Begin with what is there."""
         names = RegistryForm.base_fields
         return RegistryForm(data, initial={name: getattr(self.registry, name) for name in names})
 
     def context(self) -> dict[str, Any]:
-        """Show the form."""
         self.require(Permission.MANAGE_PROJECT)
         return {
             **super().context(),
             "title": f"Registry {self.registry.name}",
-            "lead": "What came from it stays, whatever you change here.",
+            "lead": "Changing these settings does not remove imported models.",
             "submit_label": "Save",
             "cancel_url": self.back(),
         }
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Change it."""
         change_registry(self.registry, RegistrySpec(**fields), by=self.caller)
-        return "The registry is saved, and is read anew."
+        return "Registry saved."
 
     def back(self) -> str:
-        """Return to the registry's page."""
         return reverse("models_registry:registry", args=[self.registry.pk])
 
 
 def standing_of(registry: Registry) -> dict[str, Any]:
-    """Return how the sync stands, as the page shows it."""
+    """Return the template context for the sync status."""
     sync: Sync = registry.sync
     waiting = ModelVersion.objects.filter(
         model__registry=registry, intake="waiting", gone_at=None

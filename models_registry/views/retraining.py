@@ -1,4 +1,4 @@
-"""Retraining: its part of a model's page, the page of a request, and what is called."""
+"""Pages for retraining requests and triggers."""
 
 from http import HTTPStatus
 from typing import Any, Final
@@ -29,7 +29,7 @@ from models_registry.states import RetrainingState
 from models_registry.views.models import ModelPage, crumbs_of
 
 STOP_POLLING: Final = 286
-"""htmx's word for: this part will not change any more."""
+"""HTTP status code that tells htmx to stop polling."""
 
 
 class AskForRetraining(PageAction, ModelPage):
@@ -40,9 +40,8 @@ class AskForRetraining(PageAction, ModelPage):
     made: RetrainingRequest
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Ask for it."""
         self.made = request_retraining(self.model, **fields, by=self.caller)
-        return f"{self.made.label} is made; a worker calls the tool now."
+        return f"Retraining request {self.made.label} created."
 
     def back(self) -> str:
         """Go to the request, or return to the model."""
@@ -58,7 +57,6 @@ class RetrainingPage(Page):
 
     @cached_property
     def request_row(self) -> RetrainingRequest:
-        """The request of the address; 404 for one that may not be seen."""
         visible = RetrainingRequest.objects.visible_to(self.caller)
         related = visible.select_related(
             "model__registry__project", "trigger__project", "requested_by", "version"
@@ -67,11 +65,10 @@ class RetrainingPage(Page):
 
     @cached_property
     def permissions(self) -> ProjectPermissions:
-        """What whoever looks may do here."""
         return permissions_in(self.request_row.model.registry.project, self.caller)
 
     def context(self) -> dict[str, Any]:
-        """Show how it stands, what happened, and what can be done about it."""
+        """Add the request's status, timeline and available actions."""
         row, permissions = self.request_row, self.permissions
         row.trigger.model = row.model if row.trigger.model_id else None
         may_manage = permissions.may(Permission.MANAGE_PROJECT)
@@ -89,7 +86,7 @@ class RetrainingPage(Page):
         }
 
     def standing(self) -> dict[str, Any]:
-        """Return what changes by itself."""
+        """Return the context for the polled status fragment."""
         row = self.request_row
         return {
             "retraining": row,
@@ -102,18 +99,16 @@ class RetrainingPage(Page):
         }
 
     def back(self) -> str:
-        """Return to this page."""
         return reverse("models_registry:retraining", args=[self.request_row.pk])
 
 
 class RetrainingLive(RetrainingPage):
-    """``/retraining-requests/<id>/live/``: how it stands, asked again while it is open."""
+    """``/retraining-requests/<id>/live/``: the status fragment, polled while the request is open."""
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Return the part of the page."""
-        standing = self.standing()
-        status = HTTPStatus.OK if standing["is_waiting"] else STOP_POLLING
-        return render(request, "models_registry/retraining/live.html", standing, status=status)
+        context = self.standing()
+        status = HTTPStatus.OK if context["is_waiting"] else STOP_POLLING
+        return render(request, "models_registry/retraining/live.html", context, status=status)
 
 
 class WithdrawRetraining(PageAction, RetrainingPage):
@@ -123,9 +118,8 @@ class WithdrawRetraining(PageAction, RetrainingPage):
     form_name = "withdraw_form"
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Withdraw it."""
         withdraw_retraining(self.request_row, **fields, by=self.caller)
-        return "The request is withdrawn."
+        return "Retraining request withdrawn."
 
 
 class ClearRetraining(PageAction, RetrainingPage):
@@ -135,71 +129,69 @@ class ClearRetraining(PageAction, RetrainingPage):
     form_name = "clear_form"
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Say what became of the call."""
         has_begun = fields["has_begun"] == "yes"
         clear_retraining(
             self.request_row, has_begun=has_begun, comment=fields["comment"], by=self.caller
         )
-        return "Its version is waited for." if has_begun else "A worker calls the tool again."
+        return (
+            "Waiting for the new model version."
+            if has_begun
+            else "The run will be triggered again."
+        )
 
 
 class TriggerPage(FormPage, ProjectPage):
-    """``/projects/<slug>/retraining-trigger/``: for every model that has none of its own."""
+    """``/projects/<slug>/retraining-trigger/``: the project's default trigger."""
 
     template_name = "catalog/project_form.html"
     form_class = TriggerForm
 
     @property
     def model(self) -> RegisteredModel | None:
-        """Whose trigger it is."""
+        """The trigger's model, or None for the default trigger."""
         return None
 
     @cached_property
     def trigger(self) -> RetrainingTrigger | None:
-        """What is there; None yet."""
+        """The existing trigger, if any."""
         return RetrainingTrigger.objects.filter(project=self.project, model=self.model).first()
 
     def form(self, data: Any = None) -> TriggerForm:
-        """Begin with what is there."""
         return TriggerForm(data, initial=TriggerForm.initial_of(self.trigger))
 
     @property
     def crumbs(self) -> Crumbs:
-        """The way here."""
         models = ("Models", reverse("models_registry:models", args=[self.project.slug]))
         return [*super().crumbs, models]
 
     def context(self) -> dict[str, Any]:
-        """Show the form."""
         if not self.permissions.may(Permission.MANAGE_PROJECT):
             require(Permission.MANAGE_PROJECT, self.caller, self.project)
-        whose = self.model.name if self.model else "every model without a trigger of its own"
+        scope = self.model.name if self.model else "any model without its own trigger"
         return {
             **super().context(),
-            "title": "What trains it again" if self.model else "What trains models again",
-            "lead": f"What Gatehouse calls to have a new version of {whose} trained. Calls lead to public "
-            f"addresses, and to hosts that the operator names.{self.instead_of()}",
+            "title": "Retraining trigger" if self.model else "Default retraining trigger",
+            "lead": (
+                f"Gatehouse calls this trigger to retrain {scope}. The URL must be public or on a "
+                f"host that the operator allows.{self.instead_of()}"
+            ),
             "submit_label": "Save",
             "cancel_url": self.back(),
         }
 
     def instead_of(self) -> str:
-        """Say in whose place it comes, if there is something."""
+        """Return a note about the default trigger that this trigger overrides, if any."""
         return ""
 
     def act(self, fields: dict[str, Any]) -> str:
-        """Create it, or change it."""
         spec = TriggerSpec(**{name: fields[name] for name in FIELDS})
         if self.trigger is None:
             create_trigger(self.project, self.model, spec, by=self.caller)
         else:
             change_trigger(self.trigger, spec, by=self.caller)
-        return (
-            "What trains it again is saved." if self.model else "What trains models again is saved."
-        )
+        return "Retraining trigger saved." if self.model else "Default retraining trigger saved."
 
     def back(self) -> str:
-        """Return to the project's models."""
         return reverse("models_registry:models", args=[self.project.slug])
 
 
@@ -208,27 +200,29 @@ class ModelTriggerPage(TriggerPage):
 
     @cached_property
     def model(self) -> RegisteredModel:
-        """The model of the address; 404 for one that may not be seen."""
         visible = RegisteredModel.objects.visible_to(self.caller)
         return get_object_or_404(visible.select_related("registry__project"), pk=self.kwargs["pk"])
 
     @cached_property
     def project(self) -> Any:
-        """The project of the model."""
         return self.model.registry.project
 
     @property
     def crumbs(self) -> Crumbs:
-        """The way here."""
         return crumbs_of(self.model)
 
     def instead_of(self) -> str:
-        """Name what trains it as long as it has no trigger of its own."""
-        common = RetrainingTrigger.objects.of_model(self.model)
-        if common is None or common == self.trigger or not common.is_active:
+        """Return a note about the default trigger that this trigger overrides, if any."""
+        default_trigger = RetrainingTrigger.objects.of_model(self.model)
+        if (
+            default_trigger is None
+            or default_trigger == self.trigger
+            or not default_trigger.is_active
+        ):
             return ""
-        return f" So far the {common} is called ({common.address}); what you save here takes its place."
+        return (
+            f" This trigger overrides the default, {default_trigger} ({default_trigger.address})."
+        )
 
     def back(self) -> str:
-        """Return to the model's page."""
         return reverse("models_registry:model", args=[self.model.pk])
