@@ -192,12 +192,12 @@ _RULES: Final[Sequence[Callable[[_Hand], Iterator[Combination]]]] = (
 )
 
 
-def _odd(access: _Hand, name: str, sentence: str, keys: frozenset[str]) -> Combination:
+def _odd(access: _Hand, name: str, text: str, keys: frozenset[str]) -> Combination:
     return Combination(
         name=name,
         account=access.account,
         environment=access.place.environment.name,
-        signed_text=sentence,
+        signed_text=text,
         keys=keys,
     )
 
@@ -206,7 +206,7 @@ def _merged(conflicts: Sequence[Combination], places: Sequence[Place]) -> list[C
     """Merge a conflict that occurs in every environment into a single entry."""
     groups: dict[tuple[int, str, str], list[Combination]] = defaultdict(list)
     for conflict in conflicts:
-        groups[conflict.account.pk, conflict.name, conflict.sentence].append(conflict)
+        groups[conflict.account.pk, conflict.name, conflict.signed_text].append(conflict)
     merged: list[Combination] = []
     for group in groups.values():
         if len(group) == len(places) > 1:

@@ -93,7 +93,7 @@ _USES: Final[Mapping[str, Collection[str]]] = {
 }
 """The event types that show that a permission was used."""
 
-_NOT_FOR_MACHINES: Final = frozenset(each.codename for each in ONLY_PEOPLE)
+_NOT_FOR_MACHINES: Final = frozenset(permission.codename for permission in ONLY_PEOPLE)
 _NOT_BY_STANDING: Final = frozenset({Permission.APPROVE_CHANGE.codename})
 
 

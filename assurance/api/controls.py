@@ -77,7 +77,7 @@ class ControlSerializer(serializers.Serializer[Any]):
         source="control.left_to",
         help_text="The parts of the control that need evidence from outside Gatehouse.",
     )
-    standing = serializers.ChoiceField([str(each) for each in Standing])
+    standing = serializers.ChoiceField([str(status) for status in Standing])
     cases = serializers.IntegerField()
     exceptions = serializers.IntegerField()
     checks = CheckResultSerializer(many=True, source="results")
