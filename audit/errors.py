@@ -8,11 +8,11 @@ class NotRecordable(ValueError):
 
     Attributes:
         code: A stable, machine-readable error code.
-        sentence: The human-readable message.
+        message: The human-readable message.
     """
 
     code = "not_recordable"
 
-    def __init__(self, sentence: str) -> None:
-        super().__init__(sentence)
-        self.sentence = sentence
+    def __init__(self, message: str) -> None:
+        super().__init__(message)
+        self.sentence = message

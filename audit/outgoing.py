@@ -53,11 +53,11 @@ _METADATA = frozenset(
 
 
 class OutgoingError(Exception):
-    """An outgoing request failed. ``sentence`` is the human-readable message."""
+    """An outgoing request failed. ``message`` explains why."""
 
-    def __init__(self, sentence: str) -> None:
-        super().__init__(sentence)
-        self.sentence = sentence
+    def __init__(self, message: str) -> None:
+        super().__init__(message)
+        self.sentence = message
 
 
 class OutgoingUnavailable(OutgoingError):

@@ -12,22 +12,21 @@ PORTAL_USERNAME: Final = "gatehouse"
 
 @dataclass(frozen=True)
 class TheLog:
-    """What events about the log itself are about; their stream is ``audit-log/1``."""
+    """The subject of events about the log itself. Their stream is ``audit-log/1``."""
 
     audit_project: str | None = None
 
     @property
     def audit_stream(self) -> str:
-        """The stream of its events, over all incarnations of the tree."""
+        """The stream name, which stays the same when a new log is opened."""
         return "audit-log/1"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         return {"type": "audit-log", "id": 1, "label": "audit log"}
 
 
 def the_watcher() -> Actor:
-    """Return who acts when the log looks after itself: the portal's own account."""
+    """Return the system account, which is the actor of automatic events."""
     actor: Actor = get_user_model().objects.get(username=PORTAL_USERNAME)
     return actor

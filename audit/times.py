@@ -1,15 +1,17 @@
-"""Times as text, the same everywhere in the log."""
+"""The timestamp format used in the audit log."""
 
 from datetime import UTC, datetime
 from typing import overload
 
 
 @overload
-def in_utc(moment: datetime) -> str: ...
+def in_utc(timestamp: datetime) -> str: ...
 @overload
-def in_utc(moment: None) -> None: ...
+def in_utc(timestamp: None) -> None: ...
 @overload
-def in_utc(moment: datetime | None) -> str | None: ...
-def in_utc(moment: datetime | None) -> str | None:
-    """Return ``2026-11-20T12:00:00.123456Z``: UTC, always microseconds, as the entries have it."""
-    return None if moment is None else moment.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+def in_utc(timestamp: datetime | None) -> str | None: ...
+def in_utc(timestamp: datetime | None) -> str | None:
+    """Format a time like ``2026-11-20T12:00:00.123456Z``, always in UTC with microseconds."""
+    return (
+        None if timestamp is None else timestamp.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+    )

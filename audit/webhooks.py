@@ -1,8 +1,8 @@
-"""Signed POSTs as Standard Webhooks has them, and the secrets that sign them.
+"""Standard Webhooks signatures and signing secrets.
 
-``webhook-id``, ``webhook-timestamp`` and ``webhook-signature``, which is ``v1,`` and the base64 of
-HMAC-SHA256 over ``id.timestamp.body``. The id stays the same when the message is sent again, so that a
-receiver takes it once. A secret is a file that the operator mounts; whoever configures names the file.
+``webhook-signature`` is ``v1,`` followed by the Base64 HMAC-SHA256 of ``id.timestamp.body``. The ID
+stays the same on retries, so receivers can deduplicate. An operator mounts each secret as a file,
+and the configuration refers to it by name.
 """
 
 import base64
@@ -17,7 +17,7 @@ _PREFIX: Final = "whsec_"
 
 
 class SecretUnreadable(Exception):
-    """There is no such secret; the message is a sentence and says nothing of its content."""
+    """A secret is missing or invalid. The message never includes its contents."""
 
 
 def signature(secret: bytes, message_id: str, timestamp: str, body: bytes) -> str:
@@ -27,55 +27,55 @@ def signature(secret: bytes, message_id: str, timestamp: str, body: bytes) -> st
 
 
 def secret_file(directory: str, name: str) -> Path:
-    """Return the path of a secret.
+    """Return the path of a secret file.
 
     Raises:
-        SecretUnreadable: there is no directory for them, or the name is none.
+        SecretUnreadable: No directory is configured, or the name is invalid.
     """
     if not directory:
-        raise SecretUnreadable("No directory of secrets is set.")
+        raise SecretUnreadable("No secrets directory is configured.")
     if not SECRET_NAME.fullmatch(name):
-        raise SecretUnreadable(f"{name!r:.120} is not the name of a secret's file.")
+        raise SecretUnreadable(f"{name!r:.120} is not a valid secret file name.")
     return Path(directory) / name
 
 
 def read_secret(directory: str, name: str) -> str:
-    """Return the text of a secret's file, without white space around it.
+    """Return the contents of a secret file without surrounding whitespace.
 
     Raises:
-        SecretUnreadable: it cannot be read, or is empty.
+        SecretUnreadable: The file is unreadable or empty.
     """
     try:
         text = secret_file(directory, name).read_text(encoding="utf-8").strip()
     except (OSError, UnicodeDecodeError) as error:
-        raise SecretUnreadable(f"The secret {name} cannot be read.") from error
+        raise SecretUnreadable(f"Cannot read the secret {name}.") from error
     if not text:
         raise SecretUnreadable(f"The secret {name} is empty.")
     return text
 
 
 def signing_secret(directory: str, name: str) -> bytes:
-    """Return the bytes of a signing secret: written as ``whsec_`` and base64, or as they are.
+    """Read a signing secret, stored either as plain text or as ``whsec_`` followed by Base64.
 
     Raises:
-        SecretUnreadable: it cannot be read, is empty, or is not base64 after ``whsec_``.
+        SecretUnreadable: The file is unreadable, empty or not valid Base64.
     """
     return signing_key(read_secret(directory, name), name)
 
 
 def signing_key(text: str, name: str = "") -> bytes:
-    """Return the same of a secret's text that was read before; ``name`` is for the sentence.
+    """Decode the text of a signing secret. ``name`` is used in error messages.
 
     Raises:
-        SecretUnreadable: it is not base64 after ``whsec_``, or nothing.
+        SecretUnreadable: The part after ``whsec_`` is empty or not valid Base64.
     """
     if not text.startswith(_PREFIX):
         return text.encode()
-    called = f"The secret {name}".strip()
+    label = f"The secret {name}".strip()
     try:
         secret = base64.b64decode(text.removeprefix(_PREFIX), validate=True)
     except binascii.Error as error:
-        raise SecretUnreadable(f"{called} is not base64 after {_PREFIX}.") from error
+        raise SecretUnreadable(f"{label} is not valid Base64 after {_PREFIX}.") from error
     if not secret:
-        raise SecretUnreadable(f"{called} is empty.")
+        raise SecretUnreadable(f"{label} is empty.")
     return secret

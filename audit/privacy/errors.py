@@ -6,7 +6,7 @@ class WrongPrivacyKey(RuntimeError):
 
     Attributes:
         code: A stable, machine-readable error code.
-        sentence: The human-readable message.
+        message: The human-readable message.
     """
 
     code = "wrong_privacy_key"

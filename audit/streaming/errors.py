@@ -10,15 +10,15 @@ class StreamingRefused(Exception):
 
     Attributes:
         code: A stable, machine-readable error code.
-        sentence: The human-readable message.
+        message: The human-readable message.
         field: The invalid field, if any.
     """
 
     code: ClassVar[str] = "invalid"
 
-    def __init__(self, sentence: str, *, field: str = "") -> None:
-        super().__init__(sentence)
-        self.sentence = sentence
+    def __init__(self, message: str, *, field: str = "") -> None:
+        super().__init__(message)
+        self.sentence = message
         self.field = field
 
 
@@ -35,11 +35,11 @@ class StreamingWrongMoment(StreamingRefused):
 
 
 class DeliveryError(Exception):
-    """Records were not delivered. ``sentence`` is a human-readable message without secrets."""
+    """Records were not delivered. ``message`` is a human-readable message without secrets."""
 
-    def __init__(self, sentence: str) -> None:
-        super().__init__(sentence)
-        self.sentence = sentence
+    def __init__(self, message: str) -> None:
+        super().__init__(message)
+        self.sentence = message
 
 
 class NotDelivered(DeliveryError):
@@ -49,8 +49,8 @@ class NotDelivered(DeliveryError):
         wait: The delay in seconds that the destination requested, if any.
     """
 
-    def __init__(self, sentence: str, *, wait: float | None = None) -> None:
-        super().__init__(sentence)
+    def __init__(self, message: str, *, wait: float | None = None) -> None:
+        super().__init__(message)
         self.wait = wait
 
 

@@ -1,4 +1,4 @@
-"""What an administrator wants a destination to be, and whether that makes sense."""
+"""The configuration of a streaming destination and its validation."""
 
 import re
 from dataclasses import asdict, dataclass, fields, replace
@@ -39,7 +39,7 @@ _FILES: Final = {
 
 @dataclass(frozen=True)
 class Wanted:
-    """The set-up of a destination. Secrets and certificates are names of files, never their content."""
+    """A destination's configuration. Secrets and certificates are file names, never contents."""
 
     name: str
     kind: str
@@ -57,28 +57,30 @@ class Wanted:
 
     @classmethod
     def of(cls, destination: Destination) -> Self:
-        """Return how a destination is set up now."""
+        """Return a destination's current configuration."""
         return cls(**{name: getattr(destination, name) for name in CONFIGURED})
 
     def with_changes(self, changes: dict[str, Any]) -> Self:
-        """Return the same with some fields replaced; what it does not know is left out."""
-        known = {each.name for each in fields(self)}
-        return replace(self, **{name: value for name, value in changes.items() if name in known})
+        """Return a copy with the given fields replaced, ignoring unknown fields."""
+        field_names = {field.name for field in fields(self)}
+        return replace(
+            self, **{name: value for name, value in changes.items() if name in field_names}
+        )
 
     @property
     def values(self) -> dict[str, Any]:
-        """The fields by name."""
+        """The fields as a dictionary."""
         return asdict(self)
 
     def checked(self) -> Self:
-        """Return the same without what its kind does not use.
+        """Validate the configuration and return it without the fields that its kind does not use.
 
         Raises:
-            StreamingRefused: names the field and says what would do.
+            StreamingError: A field is invalid.
         """
         if not _NAME.fullmatch(self.name) or len(self.name) > LONGEST_NAME:
             raise StreamingRefused(
-                f"Use small letters, digits and hyphens, at most {LONGEST_NAME}.", field="name"
+                f"Use at most {LONGEST_NAME} lowercase letters, digits and hyphens.", field="name"
             )
         for field, choices in (
             ("kind", DestinationKind), ("format", RecordFormat), ("layout", BodyLayout),
@@ -87,55 +89,62 @@ class Wanted:
                 raise StreamingRefused(f"Use one of {', '.join(choices.values)}.", field=field)
         used = _OF_ALL | _OF_KIND[DestinationKind(self.kind)]
         blank = type(self)(name=self.name, kind=self.kind)
-        lean = blank.with_changes({name: getattr(self, name) for name in used})
-        _CHECKS[DestinationKind(self.kind)](lean)
-        for field, what in _FILES.items():
-            named = getattr(lean, field)
-            if named and not SECRET_NAME.fullmatch(named):
+        cleaned = blank.with_changes({name: getattr(self, name) for name in used})
+        _CHECKS[DestinationKind(self.kind)](cleaned)
+        for field, label in _FILES.items():
+            file_name = getattr(cleaned, field)
+            if file_name and not SECRET_NAME.fullmatch(file_name):
                 raise StreamingRefused(
-                    f"Give the name of the {what}'s file in STREAMING_SECRETS_DIR, not its content or path.",
+                    f"Enter the name of the {label} file in STREAMING_SECRETS_DIR, not its contents or path.",
                     field=field,
                 )
-        return lean if lean.kind != DestinationKind.SYSLOG else lean.with_changes(_usual(lean))
+        return (
+            cleaned
+            if cleaned.kind != DestinationKind.SYSLOG
+            else cleaned.with_changes(_usual(cleaned))
+        )
 
 
-def _usual(wanted: Wanted) -> dict[str, Any]:
-    return {"port": wanted.port or USUAL_PORT}
+def _usual(spec: Wanted) -> dict[str, Any]:
+    return {"port": spec.port or USUAL_PORT}
 
 
-def _check_webhook(wanted: Wanted) -> None:
-    if len(wanted.url) > LONGEST_URL:
-        raise StreamingRefused(f"At most {LONGEST_URL} characters.", field="url")
+def _check_webhook(spec: Wanted) -> None:
+    if len(spec.url) > LONGEST_URL:
+        raise StreamingRefused(f"Enter at most {LONGEST_URL} characters.", field="url")
     try:
-        check_url(wanted.url)
+        check_url(spec.url)
     except OutgoingRefused as error:
         raise StreamingRefused(error.sentence, field="url") from error
-    if "?" in wanted.url or not wanted.url.isascii() or not wanted.url.isprintable():
+    if "?" in spec.url or not spec.url.isascii() or not spec.url.isprintable():
         raise StreamingRefused(
-            "Use an address of plain characters without a query. What opens the door goes into a secret's "
-            "file, whose content is sent as the Authorization header.",
+            "Enter an ASCII URL without a query string. Put credentials in an authorization "
+            "secret file, whose contents are sent as the Authorization header.",
             field="url",
         )
-    if not wanted.signing_secret:
+    if not spec.signing_secret:
         raise StreamingRefused(
-            "Name the file of the secret that signs; the operator mounts it in STREAMING_SECRETS_DIR.",
+            "Enter the name of the signing secret file. An operator must mount it in STREAMING_SECRETS_DIR.",
             field="signing_secret",
         )
 
 
-def _check_syslog(wanted: Wanted) -> None:
-    if not _HOST.fullmatch(wanted.host):
-        raise StreamingRefused("Give the host's name or its address.", field="host")
-    if wanted.port is not None and not 0 < wanted.port <= _LARGEST_PORT:
-        raise StreamingRefused(f"A port is 1 to {_LARGEST_PORT}.", field="port")
-    if wanted.key_file and not wanted.certificate_file:
-        raise StreamingRefused("A key needs its certificate.", field="certificate_file")
-
-
-def _check_file(wanted: Wanted) -> None:
-    if not _FILE.fullmatch(wanted.file_name):
+def _check_syslog(spec: Wanted) -> None:
+    if not _HOST.fullmatch(spec.host):
+        raise StreamingRefused("Enter a host name or IP address.", field="host")
+    if spec.port is not None and not 0 < spec.port <= _LARGEST_PORT:
+        raise StreamingRefused(f"Enter a port from 1 to {_LARGEST_PORT}.", field="port")
+    if spec.key_file and not spec.certificate_file:
         raise StreamingRefused(
-            "Give a plain name that ends with .jsonl, such as audit.jsonl. It lies in STREAMING_ROOT.",
+            "Enter the certificate file that belongs to the key file.", field="certificate_file"
+        )
+
+
+def _check_file(spec: Wanted) -> None:
+    if not _FILE.fullmatch(spec.file_name):
+        raise StreamingRefused(
+            "Enter a file name that ends in .jsonl, such as audit.jsonl. The file is created in "
+            "STREAMING_ROOT.",
             field="file_name",
         )
 

@@ -1,4 +1,4 @@
-"""Alarms about destinations: what lacks entries for long, and what refuses too many."""
+"""Raise alerts for destinations that lag or reject too many entries."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -10,47 +10,50 @@ from audit.completeness.models import AlarmKind
 from audit.streaming.lag import Lag, lags
 from audit.streaming.models import Destination
 
-_FINE: Final = "It has what it should have again."
-_GONE: Final = "The log is not sent there any more."
+_FINE: Final = "The destination has caught up."
+_GONE: Final = "The destination was removed or renamed."
 
 
 def watch_destinations() -> None:
-    """Raise an alarm about each destination that is behind or refuses too much; lift it when it is well.
+    """Raise or resolve the alert for each destination.
 
     Raises:
-        DatabaseError: the database does not answer.
+        DatabaseError: The database is unavailable.
     """
-    found = list(Destination.objects.all())
-    behind = lags(found)
-    for destination in found:
-        trouble = " ".join(_troubles(destination, behind[destination.pk]))
-        if trouble:
-            raise_alarm(AlarmKind.STREAM, trouble, about=destination.name)
+    destinations = list(Destination.objects.all())
+    lag_by_id = lags(destinations)
+    for destination in destinations:
+        message = " ".join(_troubles(destination, lag_by_id[destination.pk]))
+        if message:
+            raise_alarm(AlarmKind.STREAM, message, about=destination.name)
         else:
             lift_alarm(AlarmKind.STREAM, _FINE, about=destination.name)
-    _lift_about_others({each.name for each in found})
+    _lift_about_others({destination.name for destination in destinations})
 
 
 def _troubles(destination: Destination, lag: Lag) -> Iterator[str]:
-    # No numbers that change by the second: the sentence of an open alarm is written when it changes.
+    # Avoid rapidly changing numbers, because an open alert is saved whenever its message changes.
     if lag.seconds > settings.STREAMING_ALARM_SECONDS:
         minutes = settings.STREAMING_ALARM_SECONDS / 60
-        yield f"The {destination} lacks entries of the log that are older than {minutes:g} minutes."
+        yield f"The {destination} is more than {minutes:g} minutes behind the audit log."
         yield _why_behind(destination)
     if lag.dead_letters > settings.STREAMING_ALARM_DEAD_LETTERS:
-        yield f"The {destination} refused {lag.dead_letters} entries for good, and does not have them."
+        yield (
+            f"The {destination} permanently rejected {lag.dead_letters} entries, which are still "
+            "undelivered."
+        )
 
 
 def _why_behind(destination: Destination) -> str:
     if destination.is_paused:
-        return "It is paused."
+        return "The destination is paused."
     if destination.failures:
-        return "It does not take what is sent; its page says why."
-    return "Does the streamer run?"
+        return "Delivery is failing. See the destination's page for the error."
+    return "Check that the streamer is running."
 
 
 def _lift_about_others(names: set[str]) -> None:
-    """Nobody waits for a destination that was removed or is called otherwise now."""
+    """Resolve the alerts of destinations that were removed or renamed."""
     for alarm in open_alarms():
         if alarm.kind == AlarmKind.STREAM and alarm.about not in names:
             lift_alarm(AlarmKind.STREAM, _GONE, about=alarm.about)

@@ -1,4 +1,4 @@
-"""Signs of life, and checkpoints for those who keep them."""
+"""Tasks for heartbeats and checkpoint distribution."""
 
 from celery import shared_task
 from django.db import transaction
@@ -14,7 +14,7 @@ from audit.the_log import TheLog, the_watcher
 
 @shared_task(name="audit.heartbeat", soft_time_limit=60)
 def heartbeat() -> None:
-    """Record that the portal is alive, so that silence means something."""
+    """Record a heartbeat, so that a period without events indicates an outage."""
     with coming_from(Origin("worker")), transaction.atomic():
         size = Tree.objects.values_list("size", flat=True).get()
         record(AuditEvent.HEARTBEAT, subject=TheLog(), by=the_watcher(), events=size)
@@ -22,13 +22,13 @@ def heartbeat() -> None:
 
 @shared_task(name="audit.hand_out_checkpoint", soft_time_limit=300)
 def hand_out() -> None:
-    """Give the newest checkpoint to the Git repository and the store."""
+    """Copy the latest checkpoint to the Git repository and the checkpoint store."""
     with coming_from(Origin("worker")):
         hand_out_checkpoint()
 
 
 @shared_task(name="audit.mail_checkpoint", soft_time_limit=300)
 def mail() -> None:
-    """Send the newest checkpoint to those who keep it."""
+    """Email the latest checkpoint to the configured recipients."""
     with coming_from(Origin("worker")):
         mail_out()

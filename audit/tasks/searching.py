@@ -1,4 +1,4 @@
-"""What workers do so that the log can be searched."""
+"""The task that maintains the search index."""
 
 from typing import Final
 
@@ -7,12 +7,12 @@ from celery import shared_task
 from audit.search.indexing import BATCH, index_more
 
 _BATCHES: Final = 50
-"""At a time: a backlog must not keep a worker from everything else."""
+"""Limited so that a backlog does not monopolize a worker."""
 
 
 @shared_task(name="audit.index_words", soft_time_limit=300)
 def index_words() -> None:
-    """Bring the index of the log's words up to date."""
+    """Add new entries to the search index."""
     for _ in range(_BATCHES):
         if index_more() < BATCH:
             return

@@ -1,4 +1,4 @@
-"""Checkpoints (c2sp.org/tlog-checkpoint): what a log says about its tree. Signing them is in ``notes``."""
+"""The checkpoint format (c2sp.org/tlog-checkpoint). See ``notes`` for signing."""
 
 import base64
 import binascii
@@ -16,12 +16,12 @@ _ORIGIN: Final = re.compile(r"[^\s+\x00-\x1f\x7f]+")
 
 @dataclass(frozen=True)
 class Checkpoint:
-    """A tree's size and root under the log's name.
+    """A log's name with the size and root hash of its tree.
 
     Attributes:
-        origin: the log's name, a URL without scheme; also the name of its keys.
-        size: how many entries.
-        root: the tree's root hash, 32 bytes.
+        origin: The log's name, a URL without a scheme. Also the name of its keys.
+        size: The number of entries.
+        root: The 32-byte root hash.
     """
 
     origin: str
@@ -30,65 +30,71 @@ class Checkpoint:
 
     @property
     def text(self) -> str:
-        """The text that is signed: three lines. We write no extension lines, nobody audits them."""
+        """The three signed lines. Extension lines are omitted because they are not auditable."""
         return f"{self.origin}\n{self.size}\n{to_base64(self.root)}\n"
 
     @classmethod
     def of_text(cls, text: str) -> "Checkpoint":
-        """Read the text of a checkpoint; lines after the third are left alone.
+        """Parse a checkpoint, ignoring extension lines.
 
         Raises:
-            Malformed: it is none.
+            MalformedDocument: The text is not a valid checkpoint.
         """
         lines = text.split("\n")
         if len(lines) < 4 or lines[-1]:  # noqa: PLR2004 -- three lines and the end of the last
-            raise Malformed("A checkpoint has at least three lines, and each ends with a newline.")
+            raise Malformed(
+                "A checkpoint must have at least three lines, each ending with a newline."
+            )
         origin, size, root = lines[:3]
         require_name(origin)
-        found = cls(origin, number_of(size), of_base64(root))
-        if len(found.root) != HASH_SIZE:
-            raise Malformed(f"A root hash has {HASH_SIZE} bytes, and this one {len(found.root)}.")
-        if found.size == 0 and found.root != EMPTY_ROOT:
-            raise Malformed("The root of an empty tree is the hash of nothing.")
-        return found
+        checkpoint = cls(origin, number_of(size), of_base64(root))
+        if len(checkpoint.root) != HASH_SIZE:
+            raise Malformed(
+                f"The root hash must have {HASH_SIZE} bytes, not {len(checkpoint.root)}."
+            )
+        if checkpoint.size == 0 and checkpoint.root != EMPTY_ROOT:
+            raise Malformed("The root of an empty tree must be the hash of the empty string.")
+        return checkpoint
 
 
 def require_name(name: str) -> None:
-    """Check that a log's or a key's name is not empty and holds neither spaces nor ``+``.
+    """Check that a log or key name is not empty and contains no spaces or ``+``.
 
     Raises:
-        Malformed: it does not.
+        MalformedDocument: The name is invalid.
     """
     if not _ORIGIN.fullmatch(name):
-        raise Malformed(f"{name!r:.80} is no name of a log or key: no spaces, no plus, not empty.")
+        raise Malformed(
+            f"Invalid log or key name {name!r:.80}. It must not be empty or contain spaces or plus signs."
+        )
 
 
 def number_of(text: str) -> int:
-    """Return an ASCII decimal without leading zeros.
+    """Parse an ASCII decimal number without leading zeros.
 
     Raises:
-        Malformed: it is none, or beyond 63 bits.
+        MalformedDocument: The text is invalid or exceeds 63 bits.
     """
     if not _NUMBER.fullmatch(text) or int(text) > LARGEST_SIZE:
-        raise Malformed(f"{text!r:.40} is no decimal number without leading zeros.")
+        raise Malformed(f"{text!r:.40} is not a decimal number without leading zeros.")
     return int(text)
 
 
 def to_base64(data: bytes) -> str:
-    """Return RFC 4648 section 4 base64 with its padding."""
+    """Encode as padded Base64 (RFC 4648, section 4)."""
     return base64.b64encode(data).decode()
 
 
 def of_base64(text: str) -> bytes:
-    """Return the bytes of base64, of which each value has one spelling only.
+    """Decode canonical Base64.
 
     Raises:
-        Malformed: it is not in that form.
+        MalformedDocument: The text is invalid or not canonical.
     """
     try:
         data = base64.b64decode(text.encode("ascii"), validate=True)
     except (binascii.Error, UnicodeEncodeError) as error:
-        raise Malformed(f"{text!r:.80} is no base64.") from error
+        raise Malformed(f"{text!r:.80} is not valid Base64.") from error
     if to_base64(data) != text:
-        raise Malformed(f"{text!r:.80} is not the usual spelling of its base64.")
+        raise Malformed(f"{text!r:.80} is not canonical Base64.")
     return data

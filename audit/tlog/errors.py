@@ -1,17 +1,17 @@
-"""What is wrong with a document of a transparency log."""
+"""Errors in transparency log documents."""
 
 
 class TlogError(ValueError):
-    """Base: the message is a sentence."""
+    """Base class for transparency log errors."""
 
 
 class Malformed(TlogError):
-    """It is not in the format that it claims."""
+    """A document does not follow its format."""
 
 
 class InvalidSignature(TlogError):
-    """A known key did not make this signature, or no known key signed at all."""
+    """A signature by a known key is invalid, or no known key signed."""
 
 
 class InvalidProof(TlogError):
-    """The hashes do not lead to the root."""
+    """A proof does not match the root hash."""

@@ -25,7 +25,7 @@ _SUBTREE: Final = b"subtree/v1\n\x00"
 
 
 class SignatureType(IntEnum):
-    """How a key signs; the first byte of its encoded form."""
+    """The signature algorithm, stored as the first byte of an encoded key."""
 
     ED25519 = 0x01
     ED25519_COSIGNATURE = 0x04
@@ -33,7 +33,7 @@ class SignatureType(IntEnum):
 
     @property
     def is_cosignature(self) -> bool:
-        """Whether the signature carries the time at which it was made."""
+        """Whether signatures of this type include a timestamp."""
         return self is not SignatureType.ED25519
 
 
@@ -46,7 +46,7 @@ _PUBLIC_SIZE: Final = {
 
 @dataclass(frozen=True)
 class VerifierKey:
-    """A public key under its name."""
+    """A named public key."""
 
     name: str
     type: SignatureType
@@ -54,41 +54,43 @@ class VerifierKey:
 
     @property
     def key_id(self) -> bytes:
-        """The four bytes by which signature lines name the key."""
+        """The four bytes that identify the key in signature lines."""
         return _key_id(self.name, self.type, self.public)
 
     @classmethod
     def of(cls, vkey: str) -> "VerifierKey":
-        """Read a verifier key.
+        """Parse a verifier key.
 
         Raises:
-            Malformed: it is none, or of a type that is not known here.
+            MalformedDocument: The key is invalid or has an unsupported type.
         """
         name, key_id, encoded = _three_parts(vkey)
         kind, public = _typed(encoded)
         if len(public) != _PUBLIC_SIZE[kind]:
-            raise Malformed(f"The key {name} has {len(public)} bytes, not {_PUBLIC_SIZE[kind]}.")
+            raise Malformed(
+                f"The key {name} must have {_PUBLIC_SIZE[kind]} bytes, not {len(public)}."
+            )
         key = cls(name, kind, public)
         if key.key_id.hex() != key_id:
-            raise Malformed(f"The hash in the key {name} is not that of the key.")
+            raise Malformed(f"The hash in the key {name} does not match the key.")
         return key
 
     def __str__(self) -> str:
         return f"{self.name}+{self.key_id.hex()}+{to_base64(bytes([self.type]) + self.public)}"
 
     def verify(self, text: str, signature: bytes) -> int | None:
-        """Check a signature over a note's text.
+        """Verify a signature on a note's text.
 
         Returns:
-            The POSIX time that a cosignature states, else None.
+            The POSIX time of a cosignature, or None for other signatures.
 
         Raises:
-            InvalidSignature: this key did not make it over this text.
+            InvalidSignature: The signature does not match the key and text.
         """
         time: int | None = None
         if self.type.is_cosignature:
             if len(signature) < _TIME.size:
-                raise InvalidSignature(f"The cosignature of {self.name} is cut short.")
+                raise InvalidSignature(f"The cosignature of {self.name} is truncated.")
             (time,) = _TIME.unpack_from(signature)
             signature = signature[_TIME.size :]
         try:
@@ -96,7 +98,7 @@ class VerifierKey:
             self._public_key().verify(signature, message)
         except (CryptographyInvalidSignature, Malformed) as error:
             raise InvalidSignature(
-                f"The signature of {self.name} is not over this text, or not by its key {self.key_id.hex()}."
+                f"The signature of {self.name} does not match this text and the key {self.key_id.hex()}."
             ) from error
         return time
 
@@ -108,7 +110,7 @@ class VerifierKey:
 
 @dataclass(frozen=True, repr=False)
 class SigningKey:
-    """A secret key under its name. Its ``repr`` does not show the secret."""
+    """A named private key. The secret is hidden from ``repr``."""
 
     name: str
     type: SignatureType
@@ -116,45 +118,45 @@ class SigningKey:
 
     @classmethod
     def generate(cls, name: str, kind: SignatureType = SignatureType.ED25519) -> "SigningKey":
-        """Return a new key.
+        """Generate a new key.
 
         Raises:
-            Malformed: it cannot have that name.
+            MalformedDocument: The name is invalid.
         """
         require_name(name)
         return cls(name, kind, os.urandom(SEED_SIZE))
 
     @classmethod
-    def of(cls, written: str) -> "SigningKey":
-        """Read a signer key as ``written`` returns it.
+    def of(cls, text: str) -> "SigningKey":
+        """Parse an encoded signer key.
 
         Raises:
-            Malformed: it is none. The sentence does not repeat it.
+            MalformedDocument: The key is invalid. The message never includes the secret.
         """
-        if not written.startswith(_PRIVATE):
-            raise Malformed("A signer key begins with PRIVATE+KEY+.")
+        if not text.startswith(_PRIVATE):
+            raise Malformed("A signer key must start with PRIVATE+KEY+.")
         try:
-            name, key_id, encoded = _three_parts(written.removeprefix(_PRIVATE))
+            name, key_id, encoded = _three_parts(text.removeprefix(_PRIVATE))
             kind, seed = _typed(encoded)
         except Malformed:
             raise Malformed(
                 "The signer key is not in the form PRIVATE+KEY+name+hash+key."
             ) from None
         if len(seed) != SEED_SIZE:
-            raise Malformed(f"The seed of the signer key {name} has not {SEED_SIZE} bytes.")
+            raise Malformed(f"The seed of the signer key {name} must have {SEED_SIZE} bytes.")
         key = cls(name, kind, seed)
         if key.verifier.key_id.hex() != key_id:
-            raise Malformed(f"The hash in the signer key {name} is not that of the key.")
+            raise Malformed(f"The hash in the signer key {name} does not match the key.")
         return key
 
     def named(self, name: str) -> "SigningKey":
-        """Return the same secret under another name, which makes it another key to verifiers."""
+        """Return the same secret under a new name, which verifiers treat as a different key."""
         require_name(name)
         return SigningKey(name, self.type, self.seed)
 
     @property
     def written(self) -> str:
-        """The secret as it is kept in a file."""
+        """The private key in its file format."""
         encoded = to_base64(bytes([self.type]) + self.seed)
         return f"{_PRIVATE}{self.name}+{self.verifier.key_id.hex()}+{encoded}"
 
@@ -164,14 +166,14 @@ class SigningKey:
         return VerifierKey(self.name, self.type, self._key().public_key().public_bytes_raw())
 
     def sign(self, text: str, *, at: int = 0) -> bytes:
-        """Return the signature over a note's text.
+        """Sign a note's text.
 
         Args:
-            text: of the note; cosignatures are made over checkpoints only.
-            at: POSIX seconds, which a cosignature states.
+            text: The note's text, which must be a checkpoint for a cosignature.
+            at: The POSIX time to include in a cosignature.
 
         Raises:
-            Malformed: a cosignature was asked for over something that is no checkpoint.
+            MalformedDocument: A cosignature was requested for text that is not a checkpoint.
         """
         signature = self._key().sign(_message(self.type, self.name, text, at))
         return _TIME.pack(at) + signature if self.type.is_cosignature else signature
@@ -194,16 +196,18 @@ def _message(kind: SignatureType, name: str, text: str, time: int) -> bytes:
             Checkpoint.of_text(text)
             return f"cosignature/v1\ntime {time}\n{text}".encode()
         case SignatureType.ML_DSA_44_COSIGNATURE:
-            seen = Checkpoint.of_text(text)
-            start, end = _TIME.pack(0), _TIME.pack(seen.size)
-            origin = _short(seen.origin)
-            return _SUBTREE + _short(name) + _TIME.pack(time) + origin + start + end + seen.root
+            checkpoint = Checkpoint.of_text(text)
+            start, end = _TIME.pack(0), _TIME.pack(checkpoint.size)
+            origin = _short(checkpoint.origin)
+            return (
+                _SUBTREE + _short(name) + _TIME.pack(time) + origin + start + end + checkpoint.root
+            )
 
 
 def _short(text: str) -> bytes:
-    """Return the text with one byte for its length before it."""
+    """Return the text prefixed with its length in one byte."""
     data = text.encode()
-    if len(data) > 255:  # noqa: PLR2004 -- what a byte holds
+    if len(data) > 255:  # noqa: PLR2004 -- the largest one-byte length
         raise Malformed(f"The name {text[:40]}… is longer than 255 bytes.")
     return bytes([len(data)]) + data
 
@@ -213,7 +217,7 @@ def _key_id(name: str, kind: SignatureType, public: bytes) -> bytes:
 
 
 def _three_parts(text: str) -> tuple[str, str, str]:
-    # Neither a name nor a hash holds a plus, and base64 may.
+    # Only the Base64 part can contain a plus sign.
     parts = text.split("+", 2)
     if len(parts) != 3:  # noqa: PLR2004 -- name, hash, key
         raise Malformed(f"{text!r:.80} is not in the form name+hash+key.")
@@ -226,4 +230,4 @@ def _typed(encoded: str) -> tuple[SignatureType, bytes]:
     try:
         return SignatureType(data[0]), data[1:]
     except (ValueError, IndexError) as error:
-        raise Malformed("The key is of a type that is not known here.") from error
+        raise Malformed("The key type is not supported.") from error

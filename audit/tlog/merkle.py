@@ -1,6 +1,7 @@
-"""The Merkle tree of RFC 6962, section 2.1, over SHA-256: roots, and proofs made and verified.
+"""SHA-256 Merkle trees (RFC 6962, section 2.1): root hashes and proofs.
 
-A perfect subtree is named by its height and its index: ``(h, i)`` covers the leaves ``[i·2^h, (i+1)·2^h)``.
+A perfect subtree is identified by height and index: ``(h, i)`` covers the leaves ``[i·2^h,
+(i+1)·2^h)``.
 """
 
 import hashlib
@@ -13,7 +14,7 @@ HASH_SIZE: Final = 32
 EMPTY_ROOT: Final = hashlib.sha256(b"").digest()
 
 NodeAt = Callable[[int, int], bytes]
-"""Returns the hash of the perfect subtree of a height and an index."""
+"""Returns the hash of the perfect subtree at a height and index."""
 
 
 def leaf_hash(entry: bytes) -> bytes:
@@ -27,7 +28,7 @@ def node_hash(left: bytes, right: bytes) -> bytes:
 
 
 def fold(perfect: Sequence[bytes]) -> bytes:
-    """Return the root over adjacent perfect subtrees of falling size; that of the empty tree over none."""
+    """Combine adjacent perfect subtrees of decreasing size into their root hash."""
     if not perfect:
         return EMPTY_ROOT
     root = perfect[-1]
@@ -37,21 +38,23 @@ def fold(perfect: Sequence[bytes]) -> bytes:
 
 
 class Frontier:
-    """The state of a growing tree: the roots of its maximal perfect subtrees, left to right.
+    """The roots of a growing tree's maximal perfect subtrees, left to right.
 
-    They are as many as the size has binary ones, so the state stays below 64 hashes.
+    There is one hash per 1 bit of the size, so always fewer than 64.
     """
 
     def __init__(self, size: int = 0, hashes: Iterable[bytes] = ()) -> None:
-        """Take up a state that was kept.
+        """Restore a saved frontier.
 
         Raises:
-            ValueError: there are not as many hashes as the size has binary ones.
+            ValueError: The number of hashes does not match the size.
         """
         self.size = size
-        self.hashes = [bytes(each) for each in hashes]
+        self.hashes = [bytes(node) for node in hashes]
         if len(self.hashes) != size.bit_count():
-            raise ValueError(f"A tree of size {size} has no frontier of {len(self.hashes)} hashes.")
+            raise ValueError(
+                f"A frontier of {len(self.hashes)} hashes is invalid for a tree of size {size}."
+            )
 
     def extend(self, leaves: Iterable[bytes]) -> None:
         """Append leaf hashes."""
@@ -66,12 +69,12 @@ class Frontier:
         self.size = size
 
     def root(self) -> bytes:
-        """Return the root of the tree as it is."""
+        """Return the current root hash."""
         return fold(self.hashes)
 
 
 def root_of(leaves: Iterable[bytes]) -> bytes:
-    """Return the root over leaf hashes."""
+    """Compute the root hash of a sequence of leaf hashes."""
     frontier = Frontier()
     frontier.extend(leaves)
     return frontier.root()
@@ -146,10 +149,10 @@ def consistency_path(old: int, new: int, node: NodeAt) -> list[bytes]:
 
 
 def check_inclusion(index: int, size: int, leaf: bytes, path: Sequence[bytes], root: bytes) -> None:
-    """Check that a leaf hash is at an index of the tree of that size and root (RFC 9162, 2.1.3.2).
+    """Verify an inclusion proof (RFC 9162, 2.1.3.2).
 
     Raises:
-        InvalidProof: it is not, or the proof does not show it.
+        InvalidProof: The proof does not place the leaf at this index in the tree.
     """
     _require_hashes(leaf, root, *path)
     if not 0 <= index < size:
@@ -158,57 +161,59 @@ def check_inclusion(index: int, size: int, leaf: bytes, path: Sequence[bytes], r
     for sibling, is_left in _upwards("inclusion", index, size - 1, path):
         node = node_hash(sibling, node) if is_left else node_hash(node, sibling)
     if node != root:
-        raise InvalidProof("The inclusion proof does not lead to the root.")
+        raise InvalidProof("The inclusion proof does not match the root hash.")
 
 
 def check_consistency(
     old: int, new: int, path: Sequence[bytes], old_root: bytes, new_root: bytes
 ) -> None:
-    """Check that the tree of size ``new`` continues the tree of size ``old`` (RFC 9162, 2.1.4.2).
+    """Verify that the tree of size ``new`` extends the tree of size ``old`` (RFC 9162, 2.1.4.2).
 
     Raises:
-        InvalidProof: it does not, the proof does not show it, or ``old`` is 0, about which none can.
+        InvalidProof: The proof is invalid or ``old`` is 0.
     """
     _require_hashes(old_root, new_root, *path)
     if not 0 < old <= new:
-        raise InvalidProof(f"No proof leads from size {old} to size {new}.")
+        raise InvalidProof(f"There is no consistency proof from size {old} to size {new}.")
     if old == new:
         if path or old_root != new_root:
-            raise InvalidProof("Two trees of one size are consistent only if they are the same.")
+            raise InvalidProof(
+                "Trees of equal size must have the same root hash and an empty proof."
+            )
         return
     if not path:
         raise InvalidProof("The consistency proof is empty.")
-    # A perfect old tree is its own first node, and the proof leaves it out.
+    # If the old tree is perfect, the proof omits its root, which is the first node.
     first, *rest = path if old & (old - 1) else [old_root, *path]
     height = (old & -old).bit_length() - 1  # of the old tree's last perfect subtree
-    here, last = (old - 1) >> height, (new - 1) >> height
+    position, last = (old - 1) >> height, (new - 1) >> height
     from_old = from_new = first
-    for sibling, is_left in _upwards("consistency", here, last, rest):
+    for sibling, is_left in _upwards("consistency", position, last, rest):
         if is_left:
             from_old, from_new = node_hash(sibling, from_old), node_hash(sibling, from_new)
         else:
             from_new = node_hash(from_new, sibling)
     if (from_old, from_new) != (old_root, new_root):
-        raise InvalidProof("The consistency proof does not lead to the roots.")
+        raise InvalidProof("The consistency proof does not match the root hashes.")
 
 
 def _upwards(
-    kind: str, here: int, last: int, path: Sequence[bytes]
+    kind: str, position: int, last: int, path: Sequence[bytes]
 ) -> Iterator[tuple[bytes, bool]]:
-    """Yield each hash of a path, and whether it stands to the left; it must end at the root."""
+    """Yield each hash in a path and whether it is a left sibling. The path must end at the root."""
     for sibling in path:
         if last == 0:
-            raise InvalidProof(f"The {kind} proof is longer than the tree is high.")
-        is_left = bool(here & 1) or here == last
+            raise InvalidProof(f"The {kind} proof is too long.")
+        is_left = bool(position & 1) or position == last
         yield sibling, is_left
-        # A rightmost node without a sibling moves up as it is.
-        while is_left and here and not here & 1:
-            here, last = here >> 1, last >> 1
-        here, last = here >> 1, last >> 1
+        # A rightmost node without a sibling moves up unchanged.
+        while is_left and position and not position & 1:
+            position, last = position >> 1, last >> 1
+        position, last = position >> 1, last >> 1
     if last != 0:
-        raise InvalidProof(f"The {kind} proof ends below the root.")
+        raise InvalidProof(f"The {kind} proof is too short.")
 
 
 def _require_hashes(*hashes: bytes) -> None:
-    if any(len(each) != HASH_SIZE for each in hashes):
-        raise InvalidProof(f"A hash has {HASH_SIZE} bytes.")
+    if any(len(node) != HASH_SIZE for node in hashes):
+        raise InvalidProof(f"A hash must have {HASH_SIZE} bytes.")

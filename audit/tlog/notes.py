@@ -1,4 +1,4 @@
-"""Signed notes (c2sp.org/signed-note): a text with signature lines below it."""
+"""Signed notes (c2sp.org/signed-note): a text followed by signature lines."""
 
 import re
 from collections.abc import Iterable, Sequence
@@ -30,32 +30,32 @@ class Signature:
 
     @classmethod
     def of_line(cls, line: str) -> "Signature":
-        """Read one line without its newline.
+        """Parse a signature line without its newline.
 
         Raises:
-            Malformed: it is no signature line.
+            MalformedDocument: The line is invalid.
         """
-        found = _LINE.fullmatch(line)
-        if found is None:
-            raise Malformed(f"{line!r:.80} is no signature line.")
-        require_name(found[1])
-        data = of_base64(found[2])
+        match = _LINE.fullmatch(line)
+        if match is None:
+            raise Malformed(f"{line!r:.80} is not a valid signature line.")
+        require_name(match[1])
+        data = of_base64(match[2])
         if len(data) <= _ID_SIZE:
-            raise Malformed(f"The signature of {found[1]} is empty.")
-        return cls(found[1], data[:_ID_SIZE], data[_ID_SIZE:])
+            raise Malformed(f"The signature of {match[1]} is empty.")
+        return cls(match[1], data[:_ID_SIZE], data[_ID_SIZE:])
 
     def is_by(self, key: VerifierKey) -> bool:
-        """Whether the line says that this key made it."""
+        """Return whether the line names this key. Does not verify the signature."""
         return (self.name, self.key_id) == (key.name, key.key_id)
 
 
 @dataclass(frozen=True)
 class Verified:
-    """A signature that holds.
+    """A verified signature.
 
     Attributes:
-        key: who signed.
-        time: the POSIX seconds that a cosignature states, else None.
+        key: The signer's key.
+        time: The POSIX time of a cosignature, or None.
     """
 
     key: VerifierKey
@@ -74,55 +74,61 @@ class Note:
 
     @classmethod
     def of(cls, raw: bytes) -> "Note":
-        """Read a signed note. Nothing is verified yet.
+        """Parse a signed note without verifying it.
 
         Raises:
-            Malformed: it is none.
+            MalformedDocument: The note is invalid.
         """
         try:
-            whole = raw.decode()
+            decoded = raw.decode()
         except UnicodeDecodeError as error:
-            raise Malformed("A signed note is UTF-8 text.") from error
-        if _CONTROL.search(whole):
-            raise Malformed("A signed note holds no control characters but newlines.")
-        text, gap, below = whole.rpartition("\n\n")
-        if not gap or not below.endswith("\n"):
-            raise Malformed("A signed note is a text, an empty line, and lines of signatures.")
-        lines = below[:-1].split("\n")
+            raise Malformed("A signed note must be UTF-8 text.") from error
+        if _CONTROL.search(decoded):
+            raise Malformed(
+                "A signed note must not contain control characters other than newlines."
+            )
+        text, separator, signature_block = decoded.rpartition("\n\n")
+        if not separator or not signature_block.endswith("\n"):
+            raise Malformed(
+                "A signed note must consist of text, an empty line and signature lines."
+            )
+        lines = signature_block[:-1].split("\n")
         if len(lines) > MOST_SIGNATURES:
-            raise Malformed(f"A note with more than {MOST_SIGNATURES} signatures is not read.")
+            raise Malformed(f"A note must not have more than {MOST_SIGNATURES} signatures.")
         return cls(text + "\n", tuple(Signature.of_line(line) for line in lines))
 
     def verified_by(self, keys: Iterable[VerifierKey]) -> list[Verified]:
-        """Return the signatures of known keys; those of unknown ones are ignored.
+        """Verify and return the signatures by known keys, ignoring all others.
 
         Raises:
-            InvalidSignature: one of a known key does not hold, or no known key signed.
+            InvalidSignature: A known key's signature is invalid, or no known key signed.
         """
-        known = list(keys)
-        found = [
+        known_keys = list(keys)
+        verified = [
             Verified(key, key.verify(self.text, signature.payload))
             for signature in self.signatures
-            for key in known
+            for key in known_keys
             if signature.is_by(key)
         ]
-        if not found:
-            names = ", ".join(f"{key.name}+{key.key_id.hex()}" for key in known) or "no key"
-            raise InvalidSignature(
-                f"The note is not signed by a key that is trusted here ({names})."
-            )
-        return found
+        if not verified:
+            names = ", ".join(f"{key.name}+{key.key_id.hex()}" for key in known_keys) or "no key"
+            raise InvalidSignature(f"The note is not signed by a trusted key ({names}).")
+        return verified
 
-    def and_signatures(self, more: Iterable[Signature]) -> "Note":
-        """Return the note with further signatures; a key's earlier signature gives way to its new one."""
-        new = list(more)
-        replaced = {(each.name, each.key_id) for each in new}
-        kept = [each for each in self.signatures if (each.name, each.key_id) not in replaced]
-        return replace(self, signatures=(*kept, *new))
+    def and_signatures(self, signatures: Iterable[Signature]) -> "Note":
+        """Return the note with added signatures, which replace earlier ones by the same keys."""
+        new = list(signatures)
+        replaced = {(signature.name, signature.key_id) for signature in new}
+        retained = [
+            signature
+            for signature in self.signatures
+            if (signature.name, signature.key_id) not in replaced
+        ]
+        return replace(self, signatures=(*retained, *new))
 
 
 def sign_checkpoint(checkpoint: Checkpoint, keys: Sequence[SigningKey], *, at: int) -> Note:
-    """Return the checkpoint signed by every key; ``at`` is the POSIX time that cosignatures state."""
+    """Sign a checkpoint with every key. ``at`` is the POSIX time for cosignatures."""
     signatures = [
         Signature(key.name, key.verifier.key_id, key.sign(checkpoint.text, at=at)) for key in keys
     ]
@@ -132,11 +138,11 @@ def sign_checkpoint(checkpoint: Checkpoint, keys: Sequence[SigningKey], *, at: i
 def open_checkpoint(
     raw: bytes, keys: Iterable[VerifierKey]
 ) -> tuple[Checkpoint, list[Verified], Note]:
-    """Return a signed checkpoint with those of its signatures that known keys made.
+    """Parse a signed checkpoint and verify its signatures by known keys.
 
     Raises:
-        Malformed: it is no signed checkpoint.
-        InvalidSignature: no known key signed it, or one's signature does not hold.
+        MalformedDocument: The checkpoint is invalid.
+        InvalidSignature: A known key's signature is invalid, or no known key signed.
     """
     note = Note.of(raw)
     verified = note.verified_by(keys)

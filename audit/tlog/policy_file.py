@@ -1,6 +1,6 @@
-"""Policies (c2sp.org/tlog-policy): which logs are known, which witnesses, and how many of them suffice.
+"""Trust policies (c2sp.org/tlog-policy): known logs, witnesses and the required quorum.
 
-Names are opaque bytes to the format; they are carried here as text in which any byte survives.
+The format treats names as opaque bytes, so they are decoded losslessly with surrogate escapes.
 """
 
 import re
@@ -18,7 +18,7 @@ _SPACE: Final = re.compile(r"[ \t]+")
 
 @dataclass(frozen=True)
 class Party:
-    """A log or a witness: its key, and where it is reached, if that is said."""
+    """A log or witness, with its key and optional URL."""
 
     key: VerifierKey
     url: str = ""
@@ -26,7 +26,7 @@ class Party:
 
 @dataclass(frozen=True)
 class Group:
-    """Witnesses or groups of which so many must have cosigned."""
+    """A set of witnesses or groups, of which ``needed`` must cosign."""
 
     needed: int
     members: tuple[str, ...]
@@ -34,7 +34,7 @@ class Group:
 
 @dataclass(frozen=True)
 class Policy:
-    """What a policy file says. ``quorum`` names a witness, a group, or ``none``."""
+    """A parsed policy file. ``quorum`` is the name of a witness or group, or ``none``."""
 
     logs: Sequence[Party]
     witnesses: Mapping[str, Party]
@@ -52,14 +52,16 @@ class Policy:
         return [witness.key for witness in self.witnesses.values()]
 
     def is_satisfied_by(self, cosigners: Collection[VerifierKey]) -> bool:
-        """Whether verified cosignatures by these keys make up the quorum."""
+        """Return whether cosignatures by these keys meet the quorum."""
         return self.quorum == NOBODY or self._has_witnessed(self.quorum, cosigners)
 
     def _has_witnessed(self, name: str, cosigners: Collection[VerifierKey]) -> bool:
         if name in self.witnesses:
             return self.witnesses[name].key in cosigners
         group = self.groups[name]
-        return sum(self._has_witnessed(each, cosigners) for each in group.members) >= group.needed
+        return (
+            sum(self._has_witnessed(member, cosigners) for member in group.members) >= group.needed
+        )
 
     def __str__(self) -> str:
         lines = [f"log {log.key} {log.url}".rstrip() for log in self.logs]
@@ -71,7 +73,7 @@ class Policy:
 
 @dataclass
 class _Reading:
-    """A policy as far as it has been read."""
+    """The state of a policy while it is being parsed."""
 
     logs: list[Party] = field(default_factory=list)
     witnesses: dict[str, Party] = field(default_factory=dict)
@@ -82,7 +84,7 @@ class _Reading:
     def log(self, vkey: str, url: str = "") -> None:
         key = VerifierKey.of(vkey)
         if key.type is not SignatureType.ED25519:
-            raise Malformed(f"The key of the log {key.name} is a cosigner's.")
+            raise Malformed(f"The key of the log {key.name} must not be a cosignature key.")
         self._refuse_twice(key, self.logs)
         self.logs.append(Party(key, url))
 
@@ -90,7 +92,7 @@ class _Reading:
         self._define(name)
         key = VerifierKey.of(vkey)
         if not key.type.is_cosignature:
-            raise Malformed(f"The key of the witness {name} is none for cosignatures.")
+            raise Malformed(f"The key of the witness {name} must be a cosignature key.")
         self._refuse_twice(key, self.witnesses.values())
         self.witnesses[name] = Party(key, url)
 
@@ -99,28 +101,32 @@ class _Reading:
         for member in members:
             self._require_defined(member)
             if member in self.grouped:
-                raise Malformed(f"{member} is a member of two groups, or twice of one.")
+                raise Malformed(f"{member} is listed as a group member more than once.")
             self.grouped.add(member)
-        words = {"any": 1, "all": len(members)}
-        number = words.get(needed) or (int(needed) if re.fullmatch("[0-9]{1,4}", needed) else 0)
-        if not 1 <= number <= len(members):
-            raise Malformed(f"The group {name} of {len(members)} cannot need {needed}.")
-        self.groups[name] = Group(number, members)
+        keywords = {"any": 1, "all": len(members)}
+        threshold = keywords.get(needed) or (
+            int(needed) if re.fullmatch("[0-9]{1,4}", needed) else 0
+        )
+        if not 1 <= threshold <= len(members):
+            raise Malformed(
+                f"The threshold {needed} is invalid for the group {name}, which has {len(members)} members."
+            )
+        self.groups[name] = Group(threshold, members)
 
     def set_quorum(self, name: str) -> None:
         if self.quorum is not None:
-            raise Malformed("A policy has one quorum.")
+            raise Malformed("A policy must have only one quorum line.")
         if name != NOBODY:
             self._require_defined(name)
         self.quorum = name
 
     def _define(self, name: str) -> None:
         if name == NOBODY or name in self.witnesses or name in self.groups:
-            raise Malformed(f"The name {name} is taken.")
+            raise Malformed(f"The name {name} is already in use.")
 
     def _require_defined(self, name: str) -> None:
         if name not in self.witnesses and name not in self.groups:
-            raise Malformed(f"{name} is not defined above.")
+            raise Malformed(f"{name} must be defined before it is used.")
 
     @staticmethod
     def _refuse_twice(key: VerifierKey, parties: Collection[Party]) -> None:
@@ -129,30 +135,32 @@ class _Reading:
 
 
 def parse_policy(raw: bytes) -> Policy:
-    """Read a policy file.
+    """Parse a policy file.
 
     Raises:
-        Malformed: it is none; the sentence says which line.
+        MalformedDocument: The policy is invalid. The message names the line.
     """
-    reading = _Reading()
-    verbs: dict[str, Callable[..., None]] = {
-        "log": reading.log,
-        "witness": reading.witness,
-        "group": reading.group,
-        "quorum": reading.set_quorum,
+    parser = _Reading()
+    directives: dict[str, Callable[..., None]] = {
+        "log": parser.log,
+        "witness": parser.witness,
+        "group": parser.group,
+        "quorum": parser.set_quorum,
     }
     for number, line in enumerate(raw.split(b"\n"), start=1):
         if _FORBIDDEN.search(line):
-            raise Malformed(f"Line {number} of the policy holds a control character.")
-        words = _SPACE.split(line.decode("utf-8", "surrogateescape").strip(" \t"))
-        if not words[0] or words[0].startswith("#"):
+            raise Malformed(f"Line {number} of the policy contains a control character.")
+        tokens = _SPACE.split(line.decode("utf-8", "surrogateescape").strip(" \t"))
+        if not tokens[0] or tokens[0].startswith("#"):
             continue
         try:
-            verbs[words[0]](*words[1:])
+            directives[tokens[0]](*tokens[1:])
         except (KeyError, TypeError) as error:
-            raise Malformed(f"Line {number} of the policy is none: {words[0]!r:.40}.") from error
+            raise Malformed(
+                f"Line {number} of the policy is invalid: {tokens[0]!r:.40}."
+            ) from error
         except Malformed as error:
             raise Malformed(f"Line {number} of the policy: {error}") from error
-    if reading.quorum is None:
-        raise Malformed("A policy says its quorum.")
-    return Policy(reading.logs, reading.witnesses, reading.groups, reading.quorum)
+    if parser.quorum is None:
+        raise Malformed("A policy must have a quorum line.")
+    return Policy(parser.logs, parser.witnesses, parser.groups, parser.quorum)

@@ -1,4 +1,4 @@
-"""Proofs that an entry is in the log (c2sp.org/tlog-proof), to be verified by anybody, offline."""
+"""Inclusion proofs that can be verified offline (c2sp.org/tlog-proof)."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -16,13 +16,13 @@ LONGEST_PATH: Final = 63
 
 @dataclass(frozen=True)
 class InclusionProof:
-    """The content of a ``.tlog-proof`` file.
+    """The contents of a ``.tlog-proof`` file.
 
     Attributes:
-        index: of the entry, counted from 0.
-        path: hashes from the leaf's sibling to the root's child.
-        checkpoint: the signed checkpoint, byte for byte.
-        extra: opaque and not authenticated.
+        index: The entry's zero-based index.
+        path: The hashes from the leaf's sibling to the root's child.
+        checkpoint: The exact bytes of the signed checkpoint.
+        extra: Opaque, unauthenticated data.
     """
 
     index: int
@@ -39,40 +39,40 @@ class InclusionProof:
 
     @classmethod
     def of(cls, raw: bytes) -> "InclusionProof":
-        """Read a proof. Nothing is verified yet.
+        """Parse a proof without verifying it.
 
         Raises:
-            Malformed: it is none.
+            MalformedDocument: The proof is invalid.
         """
-        head, gap, checkpoint = raw.partition(b"\n\n")
-        if not gap:
-            raise Malformed("A proof has an empty line before its checkpoint.")
+        head, separator, checkpoint = raw.partition(b"\n\n")
+        if not separator:
+            raise Malformed("A proof must have an empty line before its checkpoint.")
         try:
             lines = head.decode("ascii").split("\n")
         except UnicodeDecodeError as error:
-            raise Malformed("The lines before a proof's checkpoint are ASCII.") from error
+            raise Malformed("The lines before a proof's checkpoint must be ASCII.") from error
         if lines.pop(0) != HEADER:
-            raise Malformed(f"A proof begins with the line {HEADER}.")
+            raise Malformed(f"A proof must start with the line {HEADER}.")
         extra = None
         if lines and lines[0].startswith("extra "):
             extra = of_base64(lines.pop(0).removeprefix("extra "))
         if not lines or not lines[0].startswith("index "):
-            raise Malformed("A proof says the index of its entry.")
+            raise Malformed("A proof must have an index line.")
         index = number_of(lines.pop(0).removeprefix("index "))
         if len(lines) > LONGEST_PATH:
-            raise Malformed(f"No path has more than {LONGEST_PATH} hashes.")
+            raise Malformed(f"A proof must not have more than {LONGEST_PATH} hashes.")
         return cls(index, tuple(map(of_base64, lines)), checkpoint, extra)
 
     def verify(
         self, entry: bytes, keys: Iterable[VerifierKey]
     ) -> tuple[Checkpoint, list[Verified]]:
-        """Check that the entry is in the tree that a known key signed.
+        """Verify that the entry is in a tree signed by a known key.
 
         Returns:
-            The checkpoint, and the signatures on it that hold.
+            The checkpoint and its verified signatures.
 
         Raises:
-            TlogError: it is not, or this does not prove it.
+            TlogError: The proof is invalid.
         """
         checkpoint, verified, _ = open_checkpoint(self.checkpoint, keys)
         leaf = leaf_hash(entry)

@@ -26,7 +26,7 @@ _PATH: Final = re.compile(
 
 @dataclass(frozen=True)
 class Tile:
-    """The name of a tile. ``level`` is None for a bundle of entries; ``width`` is 256 when it is full."""
+    """A tile's coordinates. ``level`` is None for an entry bundle, and ``width`` is 256 when full."""
 
     level: int | None
     index: int
@@ -34,12 +34,12 @@ class Tile:
 
     @property
     def is_full(self) -> bool:
-        """Whether it will not grow any more."""
+        """Whether the tile has reached its full width."""
         return self.width == WIDTH
 
     @property
     def path(self) -> str:
-        """Its path below the log's prefix, such as ``tile/0/x001/234.p/7``."""
+        """The path relative to the log's prefix, such as ``tile/0/x001/234.p/7``."""
         groups = [f"{self.index % 1000:03d}"]
         rest = self.index // 1000
         while rest:
@@ -51,24 +51,24 @@ class Tile:
 
     @classmethod
     def of_path(cls, path: str) -> "Tile":
-        """Read a path.
+        """Parse a tile path.
 
         Raises:
-            Malformed: it is not the one path of a tile.
+            MalformedDocument: The path is not a canonical tile path.
         """
-        found = _PATH.fullmatch(path)
-        if found is None:
-            raise Malformed(f"{path!r:.80} is no path of a tile.")
-        level = None if found["level"] == ENTRIES else int(found["level"])
-        index = int(found["index"].replace("x", "").replace("/", ""))
-        tile = cls(level, index, int(found["width"] or WIDTH))
+        match = _PATH.fullmatch(path)
+        if match is None:
+            raise Malformed(f"{path!r:.80} is not a valid tile path.")
+        level = None if match["level"] == ENTRIES else int(match["level"])
+        index = int(match["index"].replace("x", "").replace("/", ""))
+        tile = cls(level, index, int(match["width"] or WIDTH))
         if tile.path != path:
-            raise Malformed(f"{path!r:.80} is no path of a tile.")
+            raise Malformed(f"{path!r:.80} is not a canonical tile path.")
         return tile
 
 
 def tiles_of(size: int, *, start: int = 0) -> Iterator[Tile]:
-    """Yield every hash tile and bundle of a tree, without the full ones that one of size ``start`` had."""
+    """Yield a tree's hash tiles and bundles, skipping those that were full at size ``start``."""
     yield from _of_level(None, start, size)
     level = 0
     while size:
@@ -84,10 +84,10 @@ def _of_level(level: int | None, start: int, size: int) -> Iterator[Tile]:
 
 
 def encode_bundle(entries: Iterable[bytes]) -> bytes:
-    """Return the entries, each after its length in two bytes.
+    """Encode entries, each prefixed with its length in two bytes.
 
     Raises:
-        ValueError: one is longer than 65,535 bytes.
+        ValueError: An entry exceeds 65,535 bytes.
     """
     parts: list[bytes] = []
     for entry in entries:
@@ -98,60 +98,61 @@ def encode_bundle(entries: Iterable[bytes]) -> bytes:
 
 
 def decode_bundle(data: bytes) -> list[bytes]:
-    """Return the entries of a bundle.
+    """Decode an entry bundle.
 
     Raises:
-        Malformed: it is cut short, or holds more than 256.
+        MalformedDocument: The bundle is truncated or has more than 256 entries.
     """
-    entries, at = [], 0
-    while at < len(data):
-        if at + _LENGTH.size > len(data):
-            raise Malformed("The bundle of entries is cut short.")
-        (length,) = _LENGTH.unpack_from(data, at)
-        at += _LENGTH.size
-        if at + length > len(data):
-            raise Malformed("The bundle of entries is cut short.")
-        entries.append(data[at : at + length])
-        at += length
+    entries, offset = [], 0
+    while offset < len(data):
+        if offset + _LENGTH.size > len(data):
+            raise Malformed("The entry bundle is truncated.")
+        (length,) = _LENGTH.unpack_from(data, offset)
+        offset += _LENGTH.size
+        if offset + length > len(data):
+            raise Malformed("The entry bundle is truncated.")
+        entries.append(data[offset : offset + length])
+        offset += length
     if len(entries) > WIDTH:
-        raise Malformed(f"A bundle holds at most {WIDTH} entries, and this one {len(entries)}.")
+        raise Malformed(f"A bundle can have at most {WIDTH} entries, not {len(entries)}.")
     return entries
 
 
 def decode_hashes(data: bytes) -> list[bytes]:
-    """Return the hashes of a tile.
+    """Decode a hash tile.
 
     Raises:
-        Malformed: it is not made of 1 to 256 whole hashes.
+        MalformedDocument: The tile does not consist of 1 to 256 hashes.
     """
     if not data or len(data) % HASH_SIZE or len(data) > WIDTH * HASH_SIZE:
-        raise Malformed(f"A tile of {len(data)} bytes is not made of 1 to {WIDTH} hashes.")
-    return [data[at : at + HASH_SIZE] for at in range(0, len(data), HASH_SIZE)]
+        raise Malformed(f"A tile of {len(data)} bytes does not consist of 1 to {WIDTH} hashes.")
+    return [data[offset : offset + HASH_SIZE] for offset in range(0, len(data), HASH_SIZE)]
 
 
 class Edge:
-    """The partial tiles of a growing tree: enough to go on writing tiles without reading any.
+    """The partial tiles of a growing tree, which suffice to write further tiles without reading any.
 
-    ``levels[L]`` are the hashes of the partial tile of level L, at most 255. They determine the root.
+    ``levels[L]`` contains the hashes of the partial tile at level L, at most 255. They determine
+    the root.
     """
 
     def __init__(self, size: int = 0, levels: Iterable[Sequence[bytes]] = ()) -> None:
-        """Take up a state that was kept.
+        """Restore a saved edge.
 
         Raises:
-            ValueError: a level has not the width that the size implies.
+            ValueError: A level's width does not match the size.
         """
         self.size = size
         self.levels = [list(level) for level in levels]
         if [len(level) for level in self.levels] != _widths(size):
-            raise ValueError(f"These are not the partial tiles of a tree of size {size}.")
+            raise ValueError(f"The partial tiles do not match a tree of size {size}.")
 
     def copy(self) -> "Edge":
-        """Return one that grows on its own."""
+        """Return an independent copy."""
         return Edge(self.size, self.levels)
 
     def extend(self, leaves: Iterable[bytes]) -> Iterator[tuple[Tile, bytes]]:
-        """Append leaf hashes; yield each tile that became full. Exhaust it, or not all is appended."""
+        """Append leaf hashes and yield each tile that fills up. The caller must exhaust the iterator."""
         for leaf in leaves:
             self.size += 1
             node, level = leaf, 0
@@ -173,7 +174,7 @@ class Edge:
                 yield Tile(level, index, len(hashes)), b"".join(hashes)
 
     def root(self) -> bytes:
-        """Return the root of the tree as it is."""
+        """Return the current root hash."""
         return fold([node for level in reversed(self.levels) for node in _frontier(level)])
 
 
@@ -192,14 +193,14 @@ def _frontier(hashes: Sequence[bytes]) -> list[bytes]:
 
 
 class TileNodes:
-    """The perfect subtrees of a tree, read from its tiles; what ``merkle``'s proofs are made of."""
+    """Looks up perfect subtree hashes in tiles, for building proofs."""
 
     def __init__(self, size: int, read: Callable[[Tile], bytes]) -> None:
-        """Read tiles of a tree of that size.
+        """Read from the tiles of a tree.
 
         Args:
-            size: of the tree, at most that of the newest checkpoint.
-            read: returns a tile's bytes, or raises; may return more than the partial width.
+            size: The tree size, at most that of the latest checkpoint.
+            read: Returns a tile's bytes, possibly for a wider version of the tile.
         """
         self._size = size
         self._read = read
@@ -209,20 +210,20 @@ class TileNodes:
         """Return the hash of a perfect subtree.
 
         Raises:
-            Malformed: a tile holds less than its name says.
+            MalformedDocument: A tile has fewer hashes than its path indicates.
         """
-        level, above = divmod(height, HEIGHT)
-        first = index << above
+        level, height_in_tile = divmod(height, HEIGHT)
+        first = index << height_in_tile
         hashes = self._tile(level, first // WIDTH)
-        at = first % WIDTH
-        return root_of(hashes[at : at + (1 << above)])
+        offset = first % WIDTH
+        return root_of(hashes[offset : offset + (1 << height_in_tile)])
 
     def _tile(self, level: int, index: int) -> list[bytes]:
-        whole = self._size >> HEIGHT * level
-        tile = Tile(level, index, min(WIDTH, whole - index * WIDTH))
+        node_count = self._size >> HEIGHT * level
+        tile = Tile(level, index, min(WIDTH, node_count - index * WIDTH))
         if tile not in self._seen:
             hashes = decode_hashes(self._read(tile))
             if len(hashes) < tile.width:
-                raise Malformed(f"The tile {tile.path} holds {len(hashes)} hashes only.")
+                raise Malformed(f"The tile {tile.path} has only {len(hashes)} hashes.")
             self._seen[tile] = hashes
         return self._seen[tile]

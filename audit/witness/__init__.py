@@ -1,7 +1,7 @@
-"""Witnesses (c2sp.org/tlog-witness v1.0.0): others who remember how far the log has got.
+"""Witnesses (c2sp.org/tlog-witness v1.0.0): independent parties that track the log's growth.
 
-A witness cosigns a checkpoint only if it continues the last one that it cosigned. So a log that was cut
-back, restored or forked gets no more cosignatures, and its operator gets an alarm.
+A witness cosigns a checkpoint only if it extends the last one that it cosigned. A truncated,
+restored or forked log therefore gets no more cosignatures, which raises an alert.
 
-``python -m audit.witness`` is a witness to be run elsewhere: no Django, no database, only ``cryptography``.
+``python -m audit.witness`` runs a standalone witness that depends only on ``cryptography``.
 """

@@ -1,4 +1,4 @@
-"""``python -m audit.witness``: a witness that needs nothing of the portal but this code."""
+"""``python -m audit.witness`` runs a standalone witness."""
 
 import sys
 

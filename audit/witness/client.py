@@ -1,4 +1,4 @@
-"""Ask a witness for its cosignatures. What travels is plain HTTP; who carries it is an argument."""
+"""Request cosignatures from a witness over HTTP, using a caller-supplied transport."""
 
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
@@ -13,16 +13,16 @@ from audit.tlog.policy_file import Policy
 from audit.witness.submission import PATH, Submission
 
 TRIES: Final = 3
-"""A witness may have cosigned something since we looked: it says its size, and we ask again."""
+"""If the witness has cosigned a different size, it returns that size and the request is repeated."""
 LATEST: Final = 253_402_300_799
-"""POSIX seconds at the end of the year 9999: a later time is none, and no clock here could say it."""
+"""The POSIX time at the end of the year 9999, the latest that ``datetime`` supports."""
 _SHOWN: Final = 200
 ProofFrom = Callable[[int], tuple[bytes, ...]]
 """Returns the consistency proof from a smaller size to that of the checkpoint; empty from 0."""
 
 
 class Answer(Protocol):
-    """What came back; ``audit.outgoing.Answer`` is one."""
+    """The parts of an HTTP response that this client uses."""
 
     @property
     def status(self) -> int:
@@ -38,7 +38,7 @@ Post = Callable[[str, bytes], Answer]
 
 @dataclass(frozen=True)
 class WitnessAt:
-    """One witness of a policy: where it is asked, under which names, and what it may sign with."""
+    """A witness from the policy, with its URL, names and keys."""
 
     url: str
     names: tuple[str, ...]
@@ -46,25 +46,25 @@ class WitnessAt:
 
     @property
     def label(self) -> str:
-        """How people are told of it."""
+        """The witness's display name."""
         return ", ".join(self.names)
 
 
 def witnesses_of(policy: Policy) -> list[WitnessAt]:
-    """Return who can be asked: keys with one address belong to one witness; without one, nobody asks."""
-    at: dict[str, list[str]] = {}
+    """Return the policy's witnesses that have a URL. Keys that share a URL belong to one witness."""
+    names_by_url: dict[str, list[str]] = {}
     for name, party in policy.witnesses.items():
         if party.url:
-            at.setdefault(party.url.rstrip("/"), []).append(name)
+            names_by_url.setdefault(party.url.rstrip("/"), []).append(name)
     return [
         WitnessAt(url, tuple(names), tuple(policy.witnesses[name].key for name in names))
-        for url, names in at.items()
+        for url, names in names_by_url.items()
     ]
 
 
 @dataclass(frozen=True)
 class Cosignature:
-    """A cosignature that was verified: its line, by which key, and the POSIX time that it states."""
+    """A verified cosignature with its key and POSIX time."""
 
     signature: Signature
     key: VerifierKey
@@ -72,118 +72,123 @@ class Cosignature:
 
 
 class WitnessError(Exception):
-    """There is no cosignature; ``sentence`` says why."""
+    """A witness did not cosign. ``message`` explains why."""
 
-    def __init__(self, sentence: str) -> None:
-        super().__init__(sentence)
-        self.sentence = sentence
+    def __init__(self, message: str) -> None:
+        super().__init__(message)
+        self.sentence = message
 
 
 class WitnessRefused(WitnessError):
-    """It does not know us, or we do not understand each other: somebody must set something right."""
+    """The witness rejected the request or sent an invalid response. Needs an operator's attention."""
 
 
 class WitnessContradicts(WitnessError):
-    """It knows another tree of our log, or a larger one: it was cut back, restored or forked.
+    """The witness has seen a different or larger tree, so the log was truncated, restored or forked.
 
     Attributes:
-        known_size: the size that it says it holds, None when it did not say.
+        known_size: The size that the witness reported, if any.
     """
 
-    def __init__(self, sentence: str, known_size: int | None) -> None:
-        super().__init__(sentence)
+    def __init__(self, message: str, known_size: int | None) -> None:
+        super().__init__(message)
         self.known_size = known_size
 
 
 def ask(
     witness: WitnessAt, note: Note, old: int, proof_from: ProofFrom, post: Post
 ) -> list[Cosignature]:
-    """Return the witness's cosignatures on a checkpoint, verified.
+    """Request and verify a witness's cosignatures on a checkpoint.
 
     Args:
-        witness: whom to ask.
-        note: the signed checkpoint.
-        old: the size that it is believed to hold; 0 if unknown.
-        proof_from: makes consistency proofs.
-        post: carries a body to an address; what it raises passes through.
+        witness: The witness.
+        note: The signed checkpoint.
+        old: The size that the witness last cosigned, or 0 if unknown.
+        proof_from: Builds consistency proofs.
+        post: Sends an HTTP POST request. Its exceptions propagate.
 
     Raises:
-        WitnessRefused: it cosigned nothing, and asking again cannot help.
-        WitnessContradicts: it knows another history of this log.
+        WitnessRejected: The request failed and retrying does not help.
+        WitnessConflict: The witness has seen a different history of this log.
     """
     checkpoint = Checkpoint.of_text(note.text)
     for _ in range(TRIES):
         submission = Submission(old, proof_from(old) if old else (), bytes(note))
-        answer = post(witness.url + PATH, bytes(submission))
-        if answer.status == HTTPStatus.OK:
-            return _verified(witness, note, answer.text)
-        if answer.status != HTTPStatus.CONFLICT:
-            raise _refusal(witness, checkpoint, answer)
-        known_size = _known_size(witness, answer)
+        response = post(witness.url + PATH, bytes(submission))
+        if response.status == HTTPStatus.OK:
+            return _verified(witness, note, response.text)
+        if response.status != HTTPStatus.CONFLICT:
+            raise _refusal(witness, checkpoint, response)
+        known_size = _known_size(witness, response)
         if known_size > checkpoint.size:
             raise WitnessContradicts(
-                f"The witness {witness.label} holds {known_size} entries of {checkpoint.origin}, and this "
-                f"log has {checkpoint.size}: entries that were published are missing here.",
+                f"The witness {witness.label} has seen {known_size} entries of "
+                f"{checkpoint.origin}, but this log has only {checkpoint.size}. Published entries "
+                "are missing.",
                 known_size,
             )
         if known_size == old == checkpoint.size:
             raise WitnessContradicts(
-                f"The witness {witness.label} holds another tree of {known_size} entries of "
-                f"{checkpoint.origin}: the log was forked.",
+                f"The witness {witness.label} has seen a different tree of size {known_size} for "
+                f"{checkpoint.origin}. The log was forked.",
                 known_size,
             )
         old = known_size
-    raise WitnessRefused(f"The witness {witness.label} says another size each time it is asked.")
+    raise WitnessRefused(f"The witness {witness.label} reports a different size on every request.")
 
 
-def _known_size(witness: WitnessAt, answer: Answer) -> int:
+def _known_size(witness: WitnessAt, response: Answer) -> int:
     try:
-        return number_of(answer.text.removesuffix("\n"))
+        return number_of(response.text.removesuffix("\n"))
     except TlogError as error:
         raise WitnessRefused(
-            f"The witness {witness.label} refuses the size and does not say which it holds."
+            f"The witness {witness.label} rejected the old size without reporting its own."
         ) from error
 
 
-def _refusal(witness: WitnessAt, checkpoint: Checkpoint, answer: Answer) -> WitnessError:
-    said = "".join(each for each in answer.text[:_SHOWN] if each.isprintable()).strip()
-    quoted = f" (“{said}”)" if said else ""
-    who = f"The witness {witness.label}"
-    match answer.status:
+def _refusal(witness: WitnessAt, checkpoint: Checkpoint, response: Answer) -> WitnessError:
+    excerpt = "".join(
+        character for character in response.text[:_SHOWN] if character.isprintable()
+    ).strip()
+    quoted = f" (“{excerpt}”)" if excerpt else ""
+    prefix = f"The witness {witness.label}"
+    match response.status:
         case HTTPStatus.UNPROCESSABLE_ENTITY:
             return WitnessContradicts(
-                f"{who} does not find that the {checkpoint.size} entries of {checkpoint.origin} "
-                f"continue what it knows{quoted}: the log was forked.",
+                f"{prefix} reports that the {checkpoint.size} entries of {checkpoint.origin} are "
+                f"inconsistent with its last checkpoint{quoted}. The log was forked.",
                 None,
             )
         case HTTPStatus.NOT_FOUND:
-            return WitnessRefused(f"{who} does not know the log {checkpoint.origin}{quoted}.")
+            return WitnessRefused(f"{prefix} does not know the log {checkpoint.origin}{quoted}.")
         case HTTPStatus.FORBIDDEN:
-            return WitnessRefused(f"{who} does not know our signing key{quoted}.")
-    return WitnessRefused(f"{who} answered {answer.status}{quoted}.")
+            return WitnessRefused(f"{prefix} does not trust the log's signing key{quoted}.")
+    return WitnessRefused(f"{prefix} returned HTTP {response.status}{quoted}.")
 
 
 def _verified(witness: WitnessAt, note: Note, body: str) -> list[Cosignature]:
-    """Return the cosignatures of the witness's known keys; lines of others are ignored."""
+    """Verify and return the cosignatures by the witness's keys, ignoring all others."""
     try:
-        answered = Note.of(f"{note.text}\n{body}".encode())
-        found = [
+        cosigned = Note.of(f"{note.text}\n{body}".encode())
+        cosignatures = [
             Cosignature(signature, key, key.verify(note.text, signature.payload) or 0)
-            for signature in answered.signatures
+            for signature in cosigned.signatures
             for key in cosigners(witness.keys)
             if signature.is_by(key)
         ]
     except TlogError as error:
         raise WitnessRefused(
-            f"The witness {witness.label} answered with no valid cosignature: {error}"
+            f"The witness {witness.label} returned an invalid cosignature: {error}"
         ) from error
-    if not found:
-        raise WitnessRefused(f"The witness {witness.label} signed with keys that are not its own.")
-    if not all(0 < each.stated_at <= LATEST for each in found):
-        raise WitnessRefused(f"The witness {witness.label} states a time that is none.")
-    return found
+    if not cosignatures:
+        raise WitnessRefused(
+            f"The witness {witness.label} did not sign with any of its keys in the policy."
+        )
+    if not all(0 < cosignature.stated_at <= LATEST for cosignature in cosignatures):
+        raise WitnessRefused(f"The witness {witness.label} returned an invalid timestamp.")
+    return cosignatures
 
 
 def cosigners(keys: Collection[VerifierKey]) -> list[VerifierKey]:
-    """Return the keys that make cosignatures."""
+    """Return the keys that can make cosignatures."""
     return [key for key in keys if key.type.is_cosignature]

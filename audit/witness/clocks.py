@@ -1,4 +1,4 @@
-"""Whether this machine's clock agrees with those of others."""
+"""Detect clock skew between this server and external services."""
 
 from datetime import datetime, timedelta
 from typing import Final
@@ -9,20 +9,23 @@ from audit.completeness.models import AlarmKind
 LARGEST_DIFFERENCE: Final = timedelta(minutes=2)
 
 
-def compare_clocks(ours: datetime, theirs: datetime, *, whose: str) -> None:
-    """Raise an alarm if the two are apart, and lift it if they are not.
+def compare_clocks(local_time: datetime, remote_time: datetime, *, whose: str) -> None:
+    """Raise an alert if two clocks differ too much, and resolve it otherwise.
 
     Args:
-        ours: in UTC, when we asked.
-        theirs: in UTC, what was answered.
-        whose: who answered, as people know them.
+        local_time: This server's time in UTC.
+        remote_time: The time that the service reported, in UTC.
+        source: The service's display name, which also identifies the alert.
     """
-    if abs(theirs - ours) > LARGEST_DIFFERENCE:
+    if abs(remote_time - local_time) > LARGEST_DIFFERENCE:
         raise_alarm(
             AlarmKind.CLOCK,
-            f"This machine's clock says {ours:%Y-%m-%d %H:%M:%S} UTC, and that of {whose} "
-            f"{theirs:%Y-%m-%d %H:%M:%S} UTC: times in the log may be off by as much.",
+            f"This server's clock shows {local_time:%Y-%m-%d %H:%M:%S} UTC, but {whose} reports "
+            f"{remote_time:%Y-%m-%d %H:%M:%S} UTC. Times in the audit log may be off by the same "
+            "amount.",
             about=whose,
         )
     else:
-        lift_alarm(AlarmKind.CLOCK, f"This machine's clock and that of {whose} agree.", about=whose)
+        lift_alarm(
+            AlarmKind.CLOCK, f"This server's clock is in sync with {whose} again.", about=whose
+        )

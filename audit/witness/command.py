@@ -1,4 +1,4 @@
-"""The command line of the witness."""
+"""The witness's command-line interface."""
 
 import signal
 import stat
@@ -20,44 +20,50 @@ COSIGNATURES: Final = (SignatureType.ED25519_COSIGNATURE, SignatureType.ML_DSA_4
 
 
 def parser(program: str) -> ArgumentParser:
-    """Return the parser of the command line."""
-    made = ArgumentParser(
-        program, description="Witness logs: cosign what continues what was cosigned before."
+    argument_parser = ArgumentParser(
+        program,
+        description="Run a witness that cosigns checkpoints consistent with those it cosigned before.",
     )
-    made.add_argument(
+    argument_parser.add_argument(
         "--listen",
         type=_address,
         default=("127.0.0.1", 8124),
         metavar="HOST:PORT",
         help="127.0.0.1:8124",
     )
-    made.add_argument("--state", type=Path, required=True, help="directory for what it remembers")
-    made.add_argument(
-        "--key", type=Path, required=True, help="file with its secret keys, mode 0600"
+    argument_parser.add_argument(
+        "--state", type=Path, required=True, help="directory for the witness's state"
     )
-    made.add_argument("--log", action="append", default=[], help="a log's verifier key; repeatable")
-    made.add_argument("--policy", type=Path, help="take the logs' keys from this tlog-policy file")
-    made.add_argument(
-        "--quiet", action="store_true", help="say nothing while all is well; GET / shows the keys"
+    argument_parser.add_argument(
+        "--key", type=Path, required=True, help="file with the witness's private keys (mode 0600)"
     )
-    made.add_argument(
+    argument_parser.add_argument(
+        "--log", action="append", default=[], help="a log's verifier key; repeatable"
+    )
+    argument_parser.add_argument(
+        "--policy", type=Path, help="read the logs' keys from this tlog-policy file"
+    )
+    argument_parser.add_argument(
+        "--quiet", action="store_true", help="print only errors; GET / lists the keys"
+    )
+    argument_parser.add_argument(
         "--new-key",
         metavar="NAME",
-        help="first make the key file if there is none, under this name",
+        help="generate the key file with this name if it does not exist",
     )
-    return made
+    return argument_parser
 
 
 def run(arguments: Sequence[str], program: str = "witness") -> int:
     """Serve until SIGTERM or SIGINT; return the exit status."""
-    asked = parser(program).parse_args(arguments)
+    options = parser(program).parse_args(arguments)
     try:
-        witness = _witness(asked)
-        server = WitnessServer(asked.listen, witness, quiet=asked.quiet)
+        witness = _witness(options)
+        server = WitnessServer(options.listen, witness, quiet=options.quiet)
     except (Malformed, StateInUse, OSError) as error:
         sys.stderr.write(f"witness: {error}\n")
         return 1
-    if not asked.quiet:
+    if not options.quiet:
         _introduce(server)
     _serve(server)
     return 0
@@ -84,16 +90,16 @@ def _serve(server: WitnessServer) -> None:
         server.server_close()
 
 
-def _witness(asked: Namespace) -> Witness:
-    if asked.new_key and not asked.key.exists():
-        make_keys(asked.key, asked.new_key)
-    logs = [VerifierKey.of(vkey) for vkey in asked.log]
-    if asked.policy:
-        logs += parse_policy(asked.policy.read_bytes()).log_keys
+def _witness(options: Namespace) -> Witness:
+    if options.new_key and not options.key.exists():
+        make_keys(options.key, options.new_key)
+    logs = [VerifierKey.of(vkey) for vkey in options.log]
+    if options.policy:
+        logs += parse_policy(options.policy.read_bytes()).log_keys
     if not logs:
-        raise Malformed("It knows no log: give --log VKEY or --policy FILE.")
-    keys = keys_in(asked.key)
-    state = WitnessState(asked.state)
+        raise Malformed("No logs are configured. Pass --log VKEY or --policy FILE.")
+    keys = keys_in(options.key)
+    state = WitnessState(options.state)
     try:
         return Witness(keys, logs, state)
     except Malformed:
@@ -102,10 +108,10 @@ def _witness(asked: Namespace) -> Witness:
 
 
 def make_keys(file: Path, name: str) -> list[SigningKey]:
-    """Write a key file with a new key of each type of cosignature, one a line, and return them.
+    """Generate one key per cosignature type, write them to a file and return them.
 
     Raises:
-        Malformed: no key can have that name.
+        MalformedDocument: The name is invalid.
     """
     keys = [SigningKey.generate(name, kind) for kind in COSIGNATURES]
     file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -114,14 +120,16 @@ def make_keys(file: Path, name: str) -> list[SigningKey]:
 
 
 def keys_in(file: Path) -> list[SigningKey]:
-    """Return the keys of a file.
+    """Read the keys from a file.
 
     Raises:
-        Malformed: it holds something else, or others may read it.
-        OSError: it cannot be read.
+        MalformedDocument: The file is invalid or accessible to other users.
+        OSError: The file is unreadable.
     """
     if file.stat().st_mode & (stat.S_IRWXG | stat.S_IRWXO):
-        raise Malformed(f"Others may read {file}, which holds secret keys: chmod 600 {file}")
+        raise Malformed(
+            f"The private key file {file} is accessible to other users. Run: chmod 600 {file}"
+        )
     lines = file.read_text(encoding="utf-8").split()
     return [SigningKey.of(line) for line in lines]
 

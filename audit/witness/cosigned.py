@@ -1,16 +1,16 @@
-"""How much of the log is witnessed."""
+"""Query how much of the log is witnessed."""
 
 from audit.models import Checkpoint, Quorum
 
 
 def witnessed_checkpoint(origin: str) -> Checkpoint | None:
-    """Return the largest checkpoint that has the cosignatures that the policy asks for."""
+    """Return the largest checkpoint that has met the witness quorum."""
     quorums = Quorum.objects.filter(checkpoint__origin=origin).select_related("checkpoint")
     newest = quorums.order_by("-checkpoint__size").first()
     return newest.checkpoint if newest else None
 
 
 def witnessed_size(origin: str) -> int:
-    """Return how many entries are witnessed: those with a smaller leaf index."""
+    """Return the number of witnessed entries."""
     checkpoint = witnessed_checkpoint(origin)
     return checkpoint.size if checkpoint else 0

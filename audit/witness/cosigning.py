@@ -1,7 +1,7 @@
-"""Carry each new checkpoint to the witnesses, and keep what they answer.
+"""Submit each new checkpoint to the witnesses and store their cosignatures.
 
-A log goes on without its witnesses: what is missing is shown, nothing waits for them. What a witness says
-against us raises an alarm.
+The log never waits for witnesses. Missing cosignatures are displayed, and a conflict raises an
+alert.
 """
 
 import logging
@@ -38,7 +38,7 @@ from audit.witness.trust import log_directory
 from common.retries import backoff
 
 LONGEST_PAUSE: Final = 300.0
-"""Seconds until a witness that does not cosign is asked again, at most; the first pause is a second."""
+"""The backoff for a failing witness starts at one second and grows to this limit."""
 _HEADERS: Final = {"content-type": "text/plain; charset=utf-8", "user-agent": "Gatehouse"}
 
 log = logging.getLogger("gatehouse.courier")
@@ -54,12 +54,12 @@ class _Pause:
 
 @dataclass
 class Cosigning:
-    """Asks the witnesses of a policy.
+    """Collects cosignatures from a policy's witnesses.
 
     Attributes:
-        policy: who they are, and how many suffice.
-        signer_url: the database, as the role that may add cosignatures.
-        clock: seconds that only go forwards.
+        policy: The witnesses and quorum.
+        signer_url: Database URL for the role that may insert cosignatures.
+        clock: A monotonic clock in seconds.
     """
 
     policy: Policy
@@ -68,11 +68,10 @@ class Cosigning:
     _pauses: dict[str, _Pause] = field(default_factory=dict)
 
     def round(self) -> int:
-        """Ask every witness that is due for the newest checkpoint; return how many cosigned it.
+        """Submit the latest checkpoint to each due witness and return how many cosigned.
 
         Raises:
-            DatabaseError: the database does not answer.
-            psycopg.Error: likewise.
+            DatabaseError, psycopg.Error: The database is unavailable.
         """
         tree = Tree.objects.get()
         checkpoint = newest_checkpoint(tree)
@@ -86,14 +85,20 @@ class Cosigning:
         def proof_from(old: int) -> tuple[bytes, ...]:
             return tuple(files.consistency_path(old, checkpoint.size))
 
-        known = dict(WitnessStanding.objects.values_list("label", "size"))
+        known_sizes = dict(WitnessStanding.objects.values_list("label", "size"))
         with ThreadPoolExecutor(max_workers=len(due)) as threads:
-            # One that does not answer keeps nobody waiting but itself.
-            asked = [
-                (witness, threads.submit(_asked, witness, note, known, checkpoint, proof_from))
+            # Use threads, so that a slow witness does not delay the others.
+            requests = [
+                (
+                    witness,
+                    threads.submit(_asked, witness, note, known_sizes, checkpoint, proof_from),
+                )
                 for witness in due
             ]
-            return sum(self._keep(tree, checkpoint, each, reply.result()) for each, reply in asked)
+            return sum(
+                self._keep(tree, checkpoint, witness, future.result())
+                for witness, future in requests
+            )
 
     def _due(self, checkpoint: Checkpoint) -> list[WitnessAt]:
         signed = set(checkpoint.cosignatures.values_list("name", "key_id"))
@@ -121,22 +126,28 @@ class Cosigning:
                 about=witness.label,
             )
             return 1
-        pause = self._pause_of(witness)
-        pause.failures += 1
-        pause.until = self.clock() + backoff(pause.failures, initial=1, maximum=LONGEST_PAUSE)
-        sentence = str(getattr(outcome, "sentence", outcome))
-        log.warning(sentence)
-        _note_trouble(witness, sentence)
+        retry = self._pause_of(witness)
+        retry.failures += 1
+        retry.until = self.clock() + backoff(retry.failures, initial=1, maximum=LONGEST_PAUSE)
+        message = str(outcome)
+        log.warning(message)
+        _note_trouble(witness, message)
         if isinstance(outcome, WitnessContradicts) and not _is_overtaken(tree, checkpoint, outcome):
-            raise_alarm(AlarmKind.WITNESS, sentence, about=witness.label)
+            raise_alarm(AlarmKind.WITNESS, message, about=witness.label)
         return 0
 
     def _store(self, checkpoint: Checkpoint, cosignatures: Sequence[Cosignature]) -> None:
         with psycopg.connect(self.signer_url, connect_timeout=5) as signer:
-            for each in cosignatures:
-                line = str(each.signature).removesuffix("\n")
-                stated_at = datetime.fromtimestamp(each.stated_at, UTC)
-                values = [checkpoint.pk, each.key.name, each.key.key_id.hex(), line, stated_at]
+            for cosignature in cosignatures:
+                line = str(cosignature.signature).removesuffix("\n")
+                stated_at = datetime.fromtimestamp(cosignature.stated_at, UTC)
+                values = [
+                    checkpoint.pk,
+                    cosignature.key.name,
+                    cosignature.key.key_id.hex(),
+                    line,
+                    stated_at,
+                ]
                 signer.execute(_ADD, values)
             if self.policy.is_satisfied_by(self._cosigners(signer, checkpoint)):
                 signer.execute(_MEET, [checkpoint.pk])
@@ -144,11 +155,11 @@ class Cosigning:
     def _cosigners(
         self, signer: "psycopg.Connection[tuple[str]]", checkpoint: Checkpoint
     ) -> list[VerifierKey]:
-        """Return whose cosignatures are there, each verified once more."""
+        """Verify the stored cosignatures again and return their keys."""
         lines = signer.execute(_LINES, [checkpoint.pk]).fetchall()
         signatures = [Signature.of_line(line) for (line,) in lines]
         note = Note(Note.of(checkpoint.note.encode()).text, tuple(signatures))
-        return [each.key for each in note.verified_by(self.policy.witness_keys)]
+        return [signature.key for signature in note.verified_by(self.policy.witness_keys)]
 
 
 _ADD: Final = """
@@ -160,7 +171,7 @@ _MEET: Final = "INSERT INTO audit_quorum (checkpoint_id) VALUES (%s) ON CONFLICT
 
 
 def newest_checkpoint(tree: Tree) -> Checkpoint | None:
-    """Return the newest signed checkpoint of the present log; None before the first entry is signed."""
+    """Return the current log's latest checkpoint, or None if nothing is signed yet."""
     rows = Checkpoint.objects.filter(origin=tree.origin, size__gt=0)
     return rows.order_by("-size").first()
 
@@ -168,30 +179,36 @@ def newest_checkpoint(tree: Tree) -> Checkpoint | None:
 def _asked(
     witness: WitnessAt,
     note: Note,
-    known: dict[str, int],
+    known_sizes: dict[str, int],
     checkpoint: Checkpoint,
     proof_from: Callable[[int], tuple[bytes, ...]],
 ) -> Outcome:
-    """Ask one witness; what went wrong is returned, since this runs in a thread of its own."""
-    # What it held of a log of another name says nothing about this one: it will say so.
-    old = min(known.get(witness.label, 0), checkpoint.size)
+    """Request one witness's cosignatures. Runs in a thread, so errors are returned."""
+    # The stored size may belong to an earlier log, in which case the witness corrects it.
+    old = min(known_sizes.get(witness.label, 0), checkpoint.size)
     try:
         return ask(witness, note, old, proof_from, partial(post, headers=_HEADERS))
     except (WitnessError, OutgoingError, OSError) as error:
         return error
     except ValueError as error:
-        return WitnessRefused(f"The proof for the witness {witness.label} cannot be made: {error}")
+        return WitnessRefused(
+            f"Cannot build the consistency proof for the witness {witness.label}: {error}"
+        )
 
 
-def _is_overtaken(tree: Tree, asked: Checkpoint, contradiction: WitnessContradicts) -> bool:
-    """Whether the witness only knows a checkpoint that was signed after we looked."""
+def _is_overtaken(tree: Tree, submitted: Checkpoint, conflict: WitnessContradicts) -> bool:
+    """Return whether the conflict is only due to a checkpoint that was signed in the meantime."""
     newest = newest_checkpoint(tree)
-    known_size = contradiction.known_size
-    return known_size is not None and newest is not None and asked.size < known_size <= newest.size
+    known_size = conflict.known_size
+    return (
+        known_size is not None and newest is not None and submitted.size < known_size <= newest.size
+    )
 
 
 def _note_standing(witness: WitnessAt, size: int, cosignatures: Sequence[Cosignature]) -> datetime:
-    stated_at = datetime.fromtimestamp(max(each.stated_at for each in cosignatures), UTC)
+    stated_at = datetime.fromtimestamp(
+        max(cosignature.stated_at for cosignature in cosignatures), UTC
+    )
     WitnessStanding.objects.update_or_create(
         label=witness.label,
         defaults={
@@ -205,8 +222,8 @@ def _note_standing(witness: WitnessAt, size: int, cosignatures: Sequence[Cosigna
     return stated_at
 
 
-def _note_trouble(witness: WitnessAt, sentence: str) -> None:
+def _note_trouble(witness: WitnessAt, message: str) -> None:
     WitnessStanding.objects.update_or_create(
         label=witness.label,
-        defaults={"url": witness.url, "asked_at": timezone.now(), "trouble": sentence},
+        defaults={"url": witness.url, "asked_at": timezone.now(), "trouble": message},
     )

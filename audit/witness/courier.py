@@ -1,7 +1,7 @@
-"""The courier's loop: carry checkpoints to witnesses at once, and to the time-stamp authority once a day.
+"""The courier process, which submits checkpoints to witnesses and, daily, to the timestamp authority.
 
-A process of its own: it alone talks to the outside as the role that may keep what comes back, and it has no
-key. The signer, which has one, talks to nobody.
+The courier makes network requests but has no signing key. The signer has the key but makes no
+external requests.
 """
 
 import logging
@@ -27,24 +27,25 @@ from audit.witness.clocks import compare_clocks
 from audit.witness.cosigning import Cosigning
 
 INTERVAL: Final = 1.0
-"""Seconds between two looks for a new checkpoint."""
 ANCHOR_AGAIN_AFTER: Final = 600.0
-"""Seconds after which an authority that gave no stamp is asked again."""
+"""The delay before retrying a failed timestamp request."""
 
 STAMPS: Final = "time stamps"
-NO_STAMP: Final = "The time-stamp authority gives no stamps that hold. The courier's log says why."
-NO_AUTHORITY: Final = "No time-stamp authority is asked any more."
+NO_STAMP: Final = (
+    "The timestamp authority is not returning valid timestamps. See the courier log for details."
+)
+NO_AUTHORITY: Final = "A timestamp authority is no longer configured."
 
 log = logging.getLogger("gatehouse.courier")
 
 
 @dataclass
 class Courier:
-    """Goes round until it is told to stop; outlives every loss of database and network.
+    """Submits checkpoints until stopped, retrying after database and network errors.
 
     Attributes:
-        cosigning: who asks the witnesses; None if there are none.
-        stopping: set to let it end.
+        cosigning: The cosignature collector, or None if there are no witnesses.
+        stopping: Set to stop.
     """
 
     cosigning: Cosigning | None
@@ -53,24 +54,24 @@ class Courier:
     _asks_no_authority: bool = False
 
     def run(self) -> None:
-        """Go round every second."""
+        """Poll for new checkpoints every second."""
         with coming_from(Origin("worker")):
             while not self.stopping.is_set():
                 try:
                     self.round()
                 except (DatabaseError, psycopg.Error) as error:
-                    log.warning("The database does not answer as it should: %s", str(error).strip())
+                    log.warning("Database error: %s", str(error).strip())
                 except TlogError as error:
-                    # Of a row that somebody changed; the verification names it.
-                    log.warning("What is kept of the log cannot be used: %s", error)
+                    # A stored row was modified. Log verification identifies which one.
+                    log.warning("Stored log data is invalid: %s", error)
                 self.stopping.wait(INTERVAL)
 
     def round(self) -> None:
-        """Go round once.
+        """Submit the latest checkpoint where it is due.
 
         Raises:
-            DatabaseError, psycopg.Error: the database does not answer.
-            TlogError: a checkpoint or a cosignature that is kept there was changed.
+            DatabaseError, psycopg.Error: The database is unavailable.
+            TlogError: A stored checkpoint or cosignature was modified.
         """
         close_old_connections()
         if self.cosigning:
@@ -89,13 +90,17 @@ class Courier:
         checkpoint = checkpoint_to_anchor(Tree.objects.get())
         if checkpoint is None:
             return
-        asked_at = timezone.now()
+        requested_at = timezone.now()
         try:
             stamp = anchor(checkpoint, signer_url=settings.DATABASE_SIGNER_URL)
         except (AnchorInvalid, OutgoingError) as error:
             self._anchor_not_before = time.monotonic() + ANCHOR_AGAIN_AFTER
-            log.warning("No time stamp: %s", error)
+            log.warning("Timestamp request failed: %s", error)
             raise_alarm(AlarmKind.UNKEPT, NO_STAMP, about=STAMPS)
             return
-        lift_alarm(AlarmKind.UNKEPT, "The authority stamps checkpoints again.", about=STAMPS)
-        compare_clocks(asked_at, stamp.time, whose="the time-stamp authority")
+        lift_alarm(
+            AlarmKind.UNKEPT,
+            "The timestamp authority is returning valid timestamps again.",
+            about=STAMPS,
+        )
+        compare_clocks(requested_at, stamp.time, whose="the time-stamp authority")

@@ -1,4 +1,4 @@
-"""The decision of a witness: cosign, or say why not."""
+"""The witness's logic for cosigning or rejecting a checkpoint."""
 
 import threading
 import time
@@ -19,7 +19,7 @@ TEXT = "text/plain; charset=utf-8"
 
 @dataclass(frozen=True)
 class Reply:
-    """An answer: a status of HTTP, and a body of that type."""
+    """An HTTP status, body and content type."""
 
     status: HTTPStatus
     body: str
@@ -27,44 +27,46 @@ class Reply:
 
 
 class Witness:
-    """Knows some logs, remembers how far each has got, and cosigns what continues that."""
+    """Tracks the latest checkpoint of each known log and cosigns checkpoints that extend it."""
 
     def __init__(
         self,
         keys: Sequence[SigningKey],
         logs: Iterable[VerifierKey],
-        memory: WitnessState,
+        state: WitnessState,
         *,
         now: Callable[[], float] = time.time,
     ) -> None:
-        """Begin with what is held already.
+        """Create a witness from its saved state.
 
         Args:
-            keys: what it cosigns with; all of them sign each time.
-            logs: the keys of the logs that it knows; a log may have several while it changes its key.
-            memory: its memory.
-            now: the clock.
+            keys: The cosigning keys, all of which sign every checkpoint.
+            logs: The keys of the known logs. A log may have several during a rotation.
+            state: The persistent state.
+            now: The clock.
 
         Raises:
-            Malformed: a key is not made for cosignatures, or there is none.
+            MalformedDocument: There are no keys, or one is not a cosignature key.
         """
         if not keys or not all(key.type.is_cosignature for key in keys):
-            raise Malformed("A witness needs keys, and all of them for cosignatures.")
+            raise Malformed(
+                "A witness needs at least one key, and all its keys must be cosignature keys."
+            )
         self._keys = list(keys)
         self._logs: dict[str, list[VerifierKey]] = {}
         for log in logs:
             self._logs.setdefault(log.name, []).append(log)
-        self._held = memory
+        self._held = state
         self._now = now
         self._lock = threading.Lock()
 
     @property
     def keys(self) -> list[VerifierKey]:
-        """Its public keys."""
+        """The witness's public keys."""
         return [key.verifier for key in self._keys]
 
     def add_checkpoint(self, raw: bytes) -> Reply:
-        """Answer an ``add-checkpoint`` request. What is cosigned is on the disk before this returns."""
+        """Handle an ``add-checkpoint`` request. The checkpoint is saved to disk before this returns."""
         try:
             submission = Submission.of(raw)
             note = Note.of(submission.checkpoint)
@@ -72,72 +74,75 @@ class Witness:
         except Malformed as error:
             return _refusal(HTTPStatus.BAD_REQUEST, error)
         if checkpoint.origin not in self._logs:
-            return Reply(HTTPStatus.NOT_FOUND, f"{checkpoint.origin} is no log that I know.\n")
+            return Reply(HTTPStatus.NOT_FOUND, f"Unknown log: {checkpoint.origin}\n")
         try:
             note.verified_by(self._logs[checkpoint.origin])
         except InvalidSignature as error:
             return _refusal(HTTPStatus.FORBIDDEN, error)
         if submission.old > checkpoint.size:
             return Reply(
-                HTTPStatus.BAD_REQUEST, "The old size is larger than the checkpoint's own.\n"
+                HTTPStatus.BAD_REQUEST, "The old size is larger than the checkpoint size.\n"
             )
-        with self._lock:  # what is compared and what is kept must be one step
+        with self._lock:  # the comparison and the update must be atomic
             return self._judge(submission, checkpoint, raw)
 
     def held_checkpoints(self) -> list[bytes]:
-        """Return what it holds of each log that it knows."""
-        found = (self._held.checkpoint(origin) for origin in sorted(self._logs))
-        return [checkpoint for checkpoint in found if checkpoint is not None]
+        """Return the latest cosigned checkpoint of each known log."""
+        checkpoints = (self._held.checkpoint(origin) for origin in sorted(self._logs))
+        return [checkpoint for checkpoint in checkpoints if checkpoint is not None]
 
     def _judge(self, submission: Submission, new: Checkpoint, raw: bytes) -> Reply:
-        known, stated_at = self._last_of(new.origin)
-        if submission.old != known.size:
-            return _conflict(known)
-        if new.size == known.size and new.root != known.root:
+        previous, stated_at = self._last_of(new.origin)
+        if submission.old != previous.size:
+            return _conflict(previous)
+        if new.size == previous.size and new.root != previous.root:
             self._held.keep_refused(new.text, raw)
-            return _conflict(known)
+            return _conflict(previous)
         try:
-            _require_continuation(known, new, submission.path)
+            _require_continuation(previous, new, submission.path)
         except InvalidProof as error:
             self._held.keep_refused(new.text, raw)
             return _refusal(HTTPStatus.UNPROCESSABLE_ENTITY, error)
         now = int(self._now())
         if now < stated_at:
-            # To state an earlier time for a later tree would make both times worthless.
+            # An earlier timestamp on a later tree would invalidate both timestamps.
             return Reply(
                 HTTPStatus.SERVICE_UNAVAILABLE,
-                "My clock is behind the time of my last cosignature.\n",
+                "The witness clock is behind the time of its last cosignature.\n",
             )
-        ours = sign_checkpoint(new, self._keys, at=now)
-        cosigned = Note.of(submission.checkpoint).and_signatures(ours.signatures)
+        signed = sign_checkpoint(new, self._keys, at=now)
+        cosigned = Note.of(submission.checkpoint).and_signatures(signed.signatures)
         self._held.keep(new.origin, bytes(cosigned))
-        return Reply(HTTPStatus.OK, "".join(map(str, ours.signatures)))
+        return Reply(HTTPStatus.OK, "".join(map(str, signed.signatures)))
 
     def _last_of(self, origin: str) -> tuple[Checkpoint, int]:
-        """Return the last checkpoint that was cosigned, and when: the empty tree at no time at first."""
+        """Return the last cosigned checkpoint and its time, initially the empty tree and 0."""
         raw = self._held.checkpoint(origin)
         if raw is None:
             return Checkpoint(origin, 0, EMPTY_ROOT), 0
         try:
-            # By the log's key too: after all of our own keys were changed, there is still a signature.
+            # Include the log's keys, so that the note still verifies after all witness keys are
+            # rotated.
             trusted = [*self.keys, *self._logs[origin]]
             checkpoint, verified, _ = open_checkpoint(raw, trusted)
         except TlogError as error:
-            # Neither cosign anything nor begin anew: somebody must look.
-            raise RuntimeError(f"What I hold of {origin} was changed: {error}") from error
-        return checkpoint, max((each.time or 0 for each in verified), default=0)
+            # Do not cosign or start over. An operator must investigate.
+            raise RuntimeError(
+                f"The stored checkpoint for {origin} was modified: {error}"
+            ) from error
+        return checkpoint, max((signature.time or 0 for signature in verified), default=0)
 
 
-def _require_continuation(known: Checkpoint, new: Checkpoint, path: Sequence[bytes]) -> None:
-    if known.size == 0:
+def _require_continuation(previous: Checkpoint, new: Checkpoint, path: Sequence[bytes]) -> None:
+    if previous.size == 0:
         if path:
-            raise InvalidProof("From the empty tree there is nothing to prove.")
+            raise InvalidProof("The consistency proof must be empty when the old size is 0.")
         return
-    check_consistency(known.size, new.size, path, known.root, new.root)
+    check_consistency(previous.size, new.size, path, previous.root, new.root)
 
 
-def _conflict(known: Checkpoint) -> Reply:
-    return Reply(HTTPStatus.CONFLICT, f"{known.size}\n", SIZE_TYPE)
+def _conflict(previous: Checkpoint) -> Reply:
+    return Reply(HTTPStatus.CONFLICT, f"{previous.size}\n", SIZE_TYPE)
 
 
 def _refusal(status: HTTPStatus, error: TlogError) -> Reply:

@@ -1,4 +1,4 @@
-"""A witness over HTTP. TLS is a proxy's work."""
+"""The witness's HTTP server. Use a reverse proxy for TLS."""
 
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -8,20 +8,20 @@ from audit.witness.judge import Reply, Witness
 from audit.witness.submission import PATH
 
 LARGEST_REQUEST: Final = 512 * 1024
-"""Bytes: 63 hashes and a hundred signatures of 2,420 bytes, in base64."""
+"""Enough for 63 hashes and 100 signatures of 2,420 bytes, in Base64."""
 IDLE_SECONDS: Final = 30
 
 
 class WitnessServer(ThreadingHTTPServer):
-    """Serves one witness; a thread for each connection."""
+    """Serves one witness, with a thread per connection."""
 
     daemon_threads = True
 
     def __init__(self, address: tuple[str, int], witness: Witness, *, quiet: bool = False) -> None:
-        """Listen there; port 0 takes a free one, which ``server_address`` then says.
+        """Listen on the address. Port 0 selects a free port, available in ``server_address``.
 
         Args:
-            quiet: tell the log of refusals only.
+            quiet: Log only failed requests.
         """
         super().__init__(address, _Handler)
         self.witness = witness
@@ -46,7 +46,8 @@ class _Handler(BaseHTTPRequestHandler):
         except (OSError, RuntimeError) as error:
             self.log_error("%s", error)
             reply = Reply(
-                HTTPStatus.INTERNAL_SERVER_ERROR, "I cannot keep my state; nothing was cosigned.\n"
+                HTTPStatus.INTERNAL_SERVER_ERROR,
+                "The witness cannot access its state. Nothing was cosigned.\n",
             )
         self._send(reply)
 
@@ -66,26 +67,28 @@ class _Handler(BaseHTTPRequestHandler):
         length = self.headers.get("Content-Length", "")
         if not length.isascii() or not length.isdigit():
             self.close_connection = True
-            self._send(Reply(HTTPStatus.LENGTH_REQUIRED, "Say the length of the body.\n"))
+            self._send(Reply(HTTPStatus.LENGTH_REQUIRED, "A Content-Length header is required.\n"))
             return None
         if int(length) > LARGEST_REQUEST:
-            self.close_connection = True  # what follows is not read
-            text = f"No checkpoint takes more than {LARGEST_REQUEST} bytes.\n"
+            self.close_connection = True  # the body is left unread
+            text = f"The request body must not exceed {LARGEST_REQUEST} bytes.\n"
             self._send(Reply(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, text))
             return None
         return self.rfile.read(int(length))
 
     def _about(self) -> str:
-        """Return its keys, and what it holds: whoever doubts a log compares with this."""
+        """Return the witness's keys and latest checkpoints, for comparison with a log."""
         witness = self.server.witness
-        parts = ["A witness of transparency logs (c2sp.org/tlog-witness). My keys:\n"]
+        parts = ["Transparency log witness (c2sp.org/tlog-witness). Keys:\n"]
         parts += [f"{key}\n" for key in witness.keys]
         parts += [f"\n{checkpoint.decode()}" for checkpoint in witness.held_checkpoints()]
         return "".join(parts)
 
     def _not_found(self) -> None:
         self.close_connection = True
-        text = f"POST {PATH} gets a cosignature; GET / says what I hold.\n"
+        text = (
+            f"Use POST {PATH} to request a cosignature or GET / to list the latest checkpoints.\n"
+        )
         self._send(Reply(HTTPStatus.NOT_FOUND, text))
 
     def _send(self, reply: Reply) -> None:

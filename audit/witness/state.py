@@ -1,7 +1,7 @@
-"""What a witness remembers, in files: for each log the last checkpoint that it cosigned.
+"""The witness's state files, which store the last cosigned checkpoint of each log.
 
-A file is replaced at once and is on the disk before anybody is told, so that neither a crash nor a loss of
-power makes a witness forget what it cosigned.
+Files are replaced atomically and synced before a response is sent, so the state survives a crash or
+power loss.
 """
 
 import fcntl
@@ -11,22 +11,22 @@ from pathlib import Path
 from typing import Final
 
 MOST_REFUSED: Final = 1000
-"""Requests that are kept as proof of a log's misbehaviour; further ones would fill the disk."""
+"""Rejected requests are stored as proof of misbehavior, up to this limit to protect the disk."""
 
 
 class StateInUse(Exception):
-    """Another witness works in the directory."""
+    """Another witness is using the state directory."""
 
 
 class WitnessState:
-    """The memory of one witness. One process at a time may have a directory."""
+    """A witness's state directory, which only one process can use at a time."""
 
     def __init__(self, directory: Path) -> None:
-        """Take possession of the directory, which is made if it is missing.
+        """Create the directory if necessary and lock it.
 
         Raises:
-            StateInUse: somebody else has it.
-            OSError: it cannot be written.
+            StateInUse: Another process holds the lock.
+            OSError: The directory is not writable.
         """
         self._directory = directory
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -35,32 +35,32 @@ class WitnessState:
             fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except OSError as error:
             self._lock.close()
-            raise StateInUse(f"Another witness works in {directory}.") from error
+            raise StateInUse(f"Another witness is using {directory}.") from error
 
     def close(self) -> None:
-        """Let go of the directory."""
+        """Release the lock on the directory."""
         self._lock.close()
 
     def checkpoint(self, origin: str) -> bytes | None:
-        """Return the last checkpoint of that log with our cosignatures on it, None before the first."""
+        """Return a log's last cosigned checkpoint, or None."""
         try:
             return self._file_of(origin).read_bytes()
         except FileNotFoundError:
             return None
 
     def keep(self, origin: str, checkpoint: bytes) -> None:
-        """Replace what is held of a log. When this returns, it is on the disk.
+        """Durably replace a log's stored checkpoint.
 
         Raises:
-            OSError: it is not; what was held before still is.
+            OSError: The write failed. The previous checkpoint is unchanged.
         """
         write_durably(self._file_of(origin), checkpoint)
 
     def keep_refused(self, checkpoint: str, request: bytes) -> None:
-        """Keep a request that contradicts what is held: the log's own signature proves its fork.
+        """Store a conflicting request, whose log signature proves the fork.
 
-        One for each checkpoint's text, which only the log can sign: whoever sends a published checkpoint
-        with ever other proofs does not fill the directory.
+        Only one request is stored per checkpoint, so replaying a checkpoint with different proofs
+        cannot fill the directory.
         """
         directory = self._directory / "refused"
         directory.mkdir(mode=0o700, exist_ok=True)
@@ -69,19 +69,19 @@ class WitnessState:
             write_durably(file, request)
 
     def _file_of(self, origin: str) -> Path:
-        # The name of a log is a URL, and so no name of a file.
+        # A log's name is a URL and cannot be used as a file name.
         return self._directory / f"{hashlib.sha256(origin.encode()).hexdigest()}.checkpoint"
 
 
 def write_durably(file: Path, content: bytes) -> None:
-    """Replace a file at once: temporary file, fsync, rename, fsync of the directory."""
-    unfinished = file.with_name(f"{file.name}.unfinished")
-    descriptor = os.open(unfinished, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
+    """Replace a file atomically: write a temporary file, fsync, rename and fsync the directory."""
+    temp_file = file.with_name(f"{file.name}.unfinished")
+    descriptor = os.open(temp_file, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
     with os.fdopen(descriptor, "wb") as stream:
         stream.write(content)
         stream.flush()
         os.fsync(stream.fileno())
-    unfinished.replace(file)
+    temp_file.replace(file)
     directory = os.open(file.parent, os.O_RDONLY)
     try:
         os.fsync(directory)

@@ -1,4 +1,4 @@
-"""What a log sends to a witness: the body of ``add-checkpoint``."""
+"""The body of an ``add-checkpoint`` request."""
 
 from dataclasses import dataclass
 from typing import Final
@@ -14,12 +14,12 @@ _OLD: Final = "old "
 
 @dataclass(frozen=True)
 class Submission:
-    """A checkpoint with the proof that it continues the one that the witness knows.
+    """A checkpoint with a proof that it extends the witness's last checkpoint.
 
     Attributes:
-        old: the size of the checkpoint that the witness is believed to hold, 0 for none.
-        path: the consistency proof from there; empty when ``old`` is 0.
-        checkpoint: the signed checkpoint, byte for byte.
+        old: The size that the witness last cosigned, or 0.
+        path: The consistency proof from that size. Empty if ``old`` is 0.
+        checkpoint: The exact bytes of the signed checkpoint.
     """
 
     old: int
@@ -32,20 +32,20 @@ class Submission:
 
     @classmethod
     def of(cls, raw: bytes) -> "Submission":
-        """Read a request's body. Nothing is verified yet.
+        """Parse a request body without verifying it.
 
         Raises:
-            Malformed: it is none.
+            MalformedDocument: The body is invalid.
         """
-        head, gap, checkpoint = raw.partition(b"\n\n")
-        if not gap:
-            raise Malformed("An empty line stands before the checkpoint.")
+        head, separator, checkpoint = raw.partition(b"\n\n")
+        if not separator:
+            raise Malformed("An empty line must precede the checkpoint.")
         try:
             first, *hashes = head.decode("ascii").split("\n")
         except UnicodeDecodeError as error:
-            raise Malformed("The lines before the checkpoint are ASCII.") from error
+            raise Malformed("The lines before the checkpoint must be ASCII.") from error
         if not first.startswith(_OLD):
-            raise Malformed("The first line is `old` and a size.")
+            raise Malformed("The first line must be `old` followed by a size.")
         if len(hashes) > LONGEST_PATH:
-            raise Malformed(f"No consistency proof has more than {LONGEST_PATH} hashes.")
+            raise Malformed(f"A consistency proof must not have more than {LONGEST_PATH} hashes.")
         return cls(number_of(first.removeprefix(_OLD)), tuple(map(of_base64, hashes)), checkpoint)

@@ -1,4 +1,4 @@
-"""Whom this installation trusts: the log's own keys, and the policy about its witnesses."""
+"""Load the log's verifier keys and the witness policy."""
 
 from pathlib import Path
 
@@ -12,39 +12,41 @@ from audit.tlog.policy_file import Policy, parse_policy
 
 
 class NoPolicy(Exception):
-    """The policy file cannot be used; the message is a sentence."""
+    """The witness policy file is unreadable or invalid."""
 
 
 def witness_policy() -> Policy | None:
-    """Return the policy that WITNESS_POLICY_FILE names, None if it names none.
+    """Load the policy from WITNESS_POLICY_FILE, or return None if the setting is empty.
 
     Raises:
-        NoPolicy: the file cannot be read or is no policy.
+        InvalidWitnessPolicy: The file is unreadable or invalid.
     """
     if not settings.WITNESS_POLICY_FILE:
         return None
     try:
         return parse_policy(Path(settings.WITNESS_POLICY_FILE).read_bytes())
     except (OSError, Malformed) as error:
-        raise NoPolicy(f"The witness policy {settings.WITNESS_POLICY_FILE}: {error}") from error
+        raise NoPolicy(
+            f"Cannot load the witness policy {settings.WITNESS_POLICY_FILE}: {error}"
+        ) from error
 
 
 def log_directory(tree: Tree) -> Path:
-    """Return where the log of this tree is published."""
+    """Return the directory where this tree's log is published."""
     return directory_of(Path(settings.LOG_ROOT), tree.incarnation)
 
 
 def log_keys(tree: Tree) -> list[VerifierKey]:
-    """Return the keys that sign this log: those published beside it, and those of the policy.
+    """Return the log's verifier keys from its published key file and the policy.
 
     Raises:
-        Malformed: the published file holds something else.
-        NoPolicy: see ``witness_policy``.
+        MalformedDocument: The published key file is invalid.
+        InvalidWitnessPolicy: The policy file is unreadable or invalid.
     """
     keys = []
     file = log_directory(tree) / KEYS
     if file.is_file():
         keys = [VerifierKey.of(line) for line in file.read_text(encoding="utf-8").split()]
     policy = witness_policy()
-    more = policy.log_keys if policy else []
-    return keys + [key for key in more if key not in keys]
+    policy_keys = policy.log_keys if policy else []
+    return keys + [key for key in policy_keys if key not in keys]

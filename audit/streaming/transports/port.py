@@ -1,4 +1,4 @@
-"""What a way to a destination does."""
+"""The interface for streaming transports."""
 
 from typing import Protocol
 
@@ -7,20 +7,20 @@ from audit.streaming.records import Batch
 
 
 class Transport(Protocol):
-    """Takes records to a place and returns when the place has them.
+    """Sends records to a destination and waits for an acknowledgment.
 
     Attributes:
-        most_records: records of one batch.
-        most_bytes: bytes of the entries of one batch; a single entry may be larger.
+        max_records: The maximum number of records per batch.
+        max_bytes: The maximum size of a batch's entries. A single entry may exceed it.
     """
 
     most_records: int
     most_bytes: int
 
     def send(self, destination: Destination, batch: Batch) -> None:
-        """Send the batch; it is acknowledged when this returns.
+        """Send a batch. A normal return means that it was acknowledged.
 
         Raises:
-            NotDelivered: it did not arrive, or nobody can tell: send the same again later.
-            RecordsRefused: the destination refuses what is in it.
+            TransientDeliveryError: Delivery failed or is unconfirmed. Retry the same batch later.
+            RecordsRejected: The destination rejected the batch's contents.
         """

@@ -1,4 +1,4 @@
-"""A signed POST as Standard Webhooks has it; any 2xx is the acknowledgement."""
+"""Deliver batches as signed Standard Webhooks requests. Any 2xx response is an acknowledgment."""
 
 from http import HTTPStatus
 from typing import Final
@@ -15,11 +15,11 @@ from audit.streaming.records import Batch
 from audit.webhooks import SecretUnreadable, read_secret, signature, signing_secret
 
 LONGEST_WAIT: Final = 3600.0
-"""Seconds. Who asks for more is asked again after this."""
+"""Longer Retry-After values are capped at this limit."""
 _SHOWN: Final = 200
 _REMOVED: Final = "[removed]"
-# These blame the records. Every other refusal (401, 404, 410 …) is about the address or the right to write
-# there: nothing is thrown away for it, the destination is tried again until somebody repairs it.
+# These statuses mean that the records are invalid. Others (401, 404, 410 and so on) indicate a
+# wrong URL or credentials, so nothing is discarded and delivery is retried until that is fixed.
 _BLAMES_RECORDS: Final = frozenset(
     {
         HTTPStatus.BAD_REQUEST,
@@ -30,28 +30,27 @@ _BLAMES_RECORDS: Final = frozenset(
 
 
 class Webhook:
-    """POSTs a batch; its id is the same when it is sent again."""
+    """Posts each batch with an ID that stays the same on retries."""
 
     most_records = 100
     most_bytes = 256 * 1024
 
     def send(self, destination: Destination, batch: Batch) -> None:
-        """POST it; see ``Transport``."""
         body = _body(destination, batch)
         try:
             secrets = _Secrets(destination)
-            answer = post(destination.url, body, secrets.headers(destination, batch.id, body))
+            response = post(destination.url, body, secrets.headers(destination, batch.id, body))
         except SecretUnreadable as error:
             raise NotDelivered(
-                f"{error} The operator mounts secrets as files in STREAMING_SECRETS_DIR."
+                f"{error} An operator must mount secrets as files in STREAMING_SECRETS_DIR."
             ) from error
         except OutgoingError as error:
             raise NotDelivered(error.sentence) from error
-        _judge(answer, secrets)
+        _judge(response, secrets)
 
 
 class _Secrets:
-    """What signs and what opens the door; never said in a sentence."""
+    """A destination's signing and authorization secrets. Never include them in messages."""
 
     def __init__(self, destination: Destination) -> None:
         directory = settings.STREAMING_SECRETS_DIR
@@ -59,7 +58,9 @@ class _Secrets:
         name = destination.authorization_secret
         self._authorization = read_secret(directory, name) if name else ""
         if not (self._authorization.isascii() and self._authorization.isprintable()):
-            raise SecretUnreadable(f"The secret {name} is no header: it must be one line of ASCII.")
+            raise SecretUnreadable(
+                f"The secret {name} is not a valid header value. It must be one line of ASCII."
+            )
 
     def headers(self, destination: Destination, message_id: str, body: bytes) -> dict[str, str]:
         timestamp = str(int(timezone.now().timestamp()))
@@ -76,7 +77,7 @@ class _Secrets:
         return headers
 
     def removed_from(self, text: str) -> str:
-        """Return what a receiver said, in case it repeats what it was sent."""
+        """Redact the authorization secret, in case the receiver echoes it."""
         for secret in (self._authorization, self._authorization.rpartition(" ")[2]):
             text = text.replace(secret, _REMOVED) if secret else text
         return text
@@ -99,12 +100,16 @@ def _body(destination: Destination, batch: Batch) -> bytes:
     )
 
 
-def _judge(answer: Answer, secrets: _Secrets) -> None:
-    if HTTPStatus.OK <= answer.status < HTTPStatus.MULTIPLE_CHOICES:
+def _judge(response: Answer, secrets: _Secrets) -> None:
+    if HTTPStatus.OK <= response.status < HTTPStatus.MULTIPLE_CHOICES:
         return
-    said = secrets.removed_from("".join(c for c in answer.text if c.isprintable()))[:_SHOWN].strip()
-    sentence = f"The destination answered {answer.status}" + (f": {said}" if said else ".")
-    if answer.status in _BLAMES_RECORDS:
-        raise RecordsRefused(sentence)
-    wait = answer.wait
-    raise NotDelivered(sentence, wait=None if wait is None else min(wait, LONGEST_WAIT))
+    excerpt = secrets.removed_from("".join(c for c in response.text if c.isprintable()))[
+        :_SHOWN
+    ].strip()
+    message = f"The destination returned HTTP {response.status}" + (
+        f": {excerpt}" if excerpt else "."
+    )
+    if response.status in _BLAMES_RECORDS:
+        raise RecordsRefused(message)
+    wait = response.wait
+    raise NotDelivered(message, wait=None if wait is None else min(wait, LONGEST_WAIT))
