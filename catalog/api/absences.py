@@ -3,6 +3,7 @@
 from typing import Any
 
 from django.db.models import Prefetch
+from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -18,7 +19,8 @@ from catalog.models import Absence, Deputy, Membership, Project, User
 from catalog.models import TokenScope as Scope
 
 
-class DeputySerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="Deputy")
+class DelegateSerializer(serializers.Serializer[Any]):
     """A delegate for one of an absent user's roles."""
 
     person = serializers.CharField(source="person.username")
@@ -39,7 +41,7 @@ class AbsenceSerializer(serializers.Serializer[Any]):
     ended_at = serializers.DateTimeField(
         allow_null=True, help_text="Set if the absence was ended early."
     )
-    deputies = DeputySerializer(many=True, source="deputies.all")
+    deputies = DelegateSerializer(many=True, source="deputies.all")
 
 
 class NewAbsenceSerializer(StrictSerializer):
@@ -50,7 +52,8 @@ class NewAbsenceSerializer(StrictSerializer):
     person = Text(max_length=150, required=False)
 
 
-class NewDeputySerializer(StrictSerializer):
+@extend_schema_serializer(component_name="NewDeputy")
+class NewDelegateSerializer(StrictSerializer):
     """The delegate and the absent user's membership to delegate."""
 
     membership = serializers.IntegerField(min_value=1, max_value=LARGEST_ID)
@@ -110,7 +113,7 @@ class DeputiesView(Endpoint):
         "absences",
         "Assign a delegate",
         name="absences_name_deputy",
-        body=NewDeputySerializer,
+        body=NewDelegateSerializer,
         answer=AbsenceSerializer,
         status=201,
         scope=Scope.ADMIN,
@@ -121,7 +124,7 @@ class DeputiesView(Endpoint):
         The delegation starts and ends with the absence.
         """
         absence = one(_visible(self).filter(pk=pk), f"no absence {pk}")
-        fields = self.body(NewDeputySerializer)
+        fields = self.body(NewDelegateSerializer)
         memberships = Membership.objects.filter(
             project__in=Project.objects.visible_to(self.caller), pk=fields["membership"]
         )

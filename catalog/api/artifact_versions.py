@@ -6,6 +6,7 @@ from typing import Any, Final
 from django import forms
 from django.http import HttpResponse
 from django_filters import rest_framework as filters
+from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 from rest_framework.request import Request
 
@@ -96,7 +97,8 @@ class NewArtifactVersionSerializer(StrictSerializer):
     source = SourceSerializer(required=False)  # type: ignore[assignment]  # shadows Field.source
 
 
-class SourceAsReadSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="SourceAsRead")
+class SourceResponseSerializer(serializers.Serializer[Any]):
     """The version's source repository, commit and authors."""
 
     repository = serializers.CharField()
@@ -117,7 +119,7 @@ class ArtifactVersionSerializer(serializers.Serializer[Any]):
     version = serializers.CharField()
     digest = serializers.CharField()
     uri = serializers.CharField()
-    source = SourceAsReadSerializer()  # type: ignore[assignment]  # shadows Field.source
+    source = SourceResponseSerializer()  # type: ignore[assignment]  # shadows Field.source
     registered_by = serializers.CharField()
     registered_at = serializers.DateTimeField()
     barred = serializers.BooleanField(

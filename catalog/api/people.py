@@ -3,6 +3,7 @@
 from typing import Any
 
 from django_filters import rest_framework as filters
+from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -15,13 +16,14 @@ from catalog.actions.set_portal_permissions import set_portal_permissions
 from catalog.api.describe import call
 from catalog.api.endpoint import Endpoint, one
 from catalog.api.strict import StrictSerializer, Text
-from catalog.api.under_way import EndSerializer, may_go_on
+from catalog.api.under_way import PendingWorkChoiceSerializer, may_go_on
 from catalog.models import Identity, IdentityKind, User, UserKind
 from catalog.models import TokenScope as Scope
 from catalog.permissions import PortalPermission, administers
 
 
-class PersonSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="Person")
+class UserSerializer(serializers.Serializer[Any]):
     """A user's public profile."""
 
     username = serializers.CharField()
@@ -38,7 +40,8 @@ class IdentitySerializer(serializers.Serializer[Any]):
     value = serializers.CharField()
 
 
-class PersonInFullSerializer(PersonSerializer):
+@extend_schema_serializer(component_name="PersonInFull")
+class UserDetailSerializer(UserSerializer):
     """A user. Email, identities and permissions are visible only to that user and to user managers."""
 
     email = serializers.CharField(allow_null=True)
@@ -46,7 +49,8 @@ class PersonInFullSerializer(PersonSerializer):
     portal_permissions = serializers.ListField(child=serializers.CharField(), allow_null=True)
 
 
-class NewPersonSerializer(StrictSerializer):
+@extend_schema_serializer(component_name="NewPerson")
+class NewUserSerializer(StrictSerializer):
     """A new user. Without a password, the user cannot sign in until one is set."""
 
     username = Text(max_length=150)
@@ -56,7 +60,8 @@ class NewPersonSerializer(StrictSerializer):
     password = Text(max_length=128, required=False, trim_whitespace=False)
 
 
-class PersonChangesSerializer(StrictSerializer):
+@extend_schema_serializer(component_name="PersonChanges")
+class UserUpdateSerializer(StrictSerializer):
     """The fields to update. Omitted fields are unchanged."""
 
     full_name = Text(max_length=150, required=False, allow_blank=True)
@@ -64,7 +69,8 @@ class PersonChangesSerializer(StrictSerializer):
     job_title = Text(max_length=100, required=False, allow_blank=True)
 
 
-class PortalPermissionsSerializer(StrictSerializer):
+@extend_schema_serializer(component_name="PortalPermissions")
+class GlobalPermissionsSerializer(StrictSerializer):
     """The user's complete set of global permissions, such as ``add_project``."""
 
     permissions = serializers.ListField(child=Text(max_length=60), max_length=20)
@@ -84,24 +90,24 @@ class PeopleView(Endpoint):
     filterset_class = PersonFilter
     required_scope = Scope.ADMIN
 
-    @call("people", "List users", name="people_list", answer=PersonSerializer(many=True))
+    @call("people", "List users", name="people_list", answer=UserSerializer(many=True))
     def get(self, request: Request) -> Response:
         """Newest first. Service accounts are listed per project."""
-        return self.listed(User.objects.filter(kind=UserKind.PERSON), PersonSerializer)
+        return self.listed(User.objects.filter(kind=UserKind.PERSON), UserSerializer)
 
     @call(
         "people",
         "Create a user",
         name="people_create",
-        body=NewPersonSerializer,
-        answer=PersonInFullSerializer,
+        body=NewUserSerializer,
+        answer=UserDetailSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
         """Requires the global permission ``manage_people``. The new user has no roles."""
         person = create_person(
-            **self.body(NewPersonSerializer), password_is_given=True, by=self.caller
+            **self.body(NewUserSerializer), password_is_given=True, by=self.caller
         )
         return Response(_in_full(person, self.caller), status=201)
 
@@ -111,7 +117,7 @@ class PersonView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call("people", "Get a user", name="people_read", answer=PersonInFullSerializer)
+    @call("people", "Get a user", name="people_read", answer=UserDetailSerializer)
     def get(self, request: Request, username: str) -> Response:
         """Email, identities and permissions are null unless you are this user or have ``manage_people``."""
         return Response(_in_full(person_named(username), self.caller))
@@ -120,13 +126,13 @@ class PersonView(Endpoint):
         "people",
         "Update a user",
         name="people_change",
-        body=PersonChangesSerializer,
-        answer=PersonInFullSerializer,
+        body=UserUpdateSerializer,
+        answer=UserDetailSerializer,
         scope=Scope.ADMIN,
     )
     def patch(self, request: Request, username: str) -> Response:
         """Requires the global permission ``manage_people``, except for your own name and job title."""
-        fields = self.body(PersonChangesSerializer)
+        fields = self.body(UserUpdateSerializer)
         person = change_person(person_named(username), **fields, by=self.caller)
         return Response(_in_full(person, self.caller))
 
@@ -140,8 +146,8 @@ class DeactivatePersonView(Endpoint):
         "people",
         "Deactivate a user",
         name="people_deactivate",
-        body=EndSerializer,
-        answer=PersonInFullSerializer,
+        body=PendingWorkChoiceSerializer,
+        answer=UserDetailSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, username: str) -> Response:
@@ -151,7 +157,7 @@ class DeactivatePersonView(Endpoint):
 
         Pending work that the user started is stopped, unless ``under_way`` is ``go_on``.
         """
-        keep_pending_work = may_go_on(self.body(EndSerializer))
+        keep_pending_work = may_go_on(self.body(PendingWorkChoiceSerializer))
         person = deactivate_person(
             person_named(username), keep_pending_work=keep_pending_work, by=self.caller
         )
@@ -167,7 +173,7 @@ class ReactivatePersonView(Endpoint):
         "people",
         "Reactivate a user",
         name="people_reactivate",
-        answer=PersonInFullSerializer,
+        answer=UserDetailSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, username: str) -> Response:
@@ -185,13 +191,13 @@ class PortalPermissionsView(Endpoint):
         "people",
         "Set a user's global permissions",
         name="people_portal_permissions",
-        body=PortalPermissionsSerializer,
-        answer=PersonInFullSerializer,
+        body=GlobalPermissionsSerializer,
+        answer=UserDetailSerializer,
         scope=Scope.ADMIN,
     )
     def put(self, request: Request, username: str) -> Response:
         """Superusers only."""
-        permissions = self.body(PortalPermissionsSerializer)["permissions"]
+        permissions = self.body(GlobalPermissionsSerializer)["permissions"]
         person = set_portal_permissions(
             person_named(username), permissions=permissions, by=self.caller
         )
@@ -205,7 +211,7 @@ def person_named(username: str) -> User:
 
 
 def _in_full(person: User, caller: User) -> dict[str, Any]:
-    data = dict(PersonSerializer(person).data)
+    data = dict(UserSerializer(person).data)
     can_see_details = caller.pk == person.pk or manages_people(caller)
     data["email"] = person.email if can_see_details else None
     data["identities"] = _identities(person) if can_see_details else None

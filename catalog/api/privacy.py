@@ -4,7 +4,7 @@ from typing import Any
 
 from django.http import HttpResponse
 from drf_spectacular.types import OpenApiTypes
-from drf_spectacular.utils import extend_schema
+from drf_spectacular.utils import extend_schema, extend_schema_serializer
 from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -53,7 +53,8 @@ class NewErasureSerializer(StrictSerializer):
     basis = Choice(ErasureBasis.choices)
 
 
-class HoldSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="Hold")
+class LegalHoldSerializer(serializers.Serializer[Any]):
     """A legal hold."""
 
     id = serializers.IntegerField()
@@ -66,7 +67,8 @@ class HoldSerializer(serializers.Serializer[Any]):
     lifted_at = serializers.DateTimeField(allow_null=True)
 
 
-class NewHoldSerializer(StrictSerializer):
+@extend_schema_serializer(component_name="NewHold")
+class NewLegalHoldSerializer(StrictSerializer):
     """A new legal hold. `about` is a username or pseudonym, a project slug, or a change request number."""
 
     kind = Choice(HoldKind.choices)
@@ -199,27 +201,27 @@ class HoldsView(Endpoint):
     queryset = LegalHold.objects.none()
     required_scope = Scope.ADMIN
 
-    @call("privacy", "List legal holds", name="holds_list", answer=HoldSerializer(many=True))
+    @call("privacy", "List legal holds", name="holds_list", answer=LegalHoldSerializer(many=True))
     def get(self, request: Request) -> Response:
         """Newest first, including released holds. Requires ``manage_privacy`` or ``view_whole_audit``."""
         require_sight(self.caller)
         return self.listed(
-            LegalHold.objects.select_related("placed_by", "lifted_by"), HoldSerializer
+            LegalHold.objects.select_related("placed_by", "lifted_by"), LegalHoldSerializer
         )
 
     @call(
         "privacy",
         "Place a legal hold",
         name="holds_place",
-        body=NewHoldSerializer,
-        answer=HoldSerializer,
+        body=NewLegalHoldSerializer,
+        answer=LegalHoldSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
         """Requires ``manage_privacy``. The data cannot be erased or pruned until the hold is released."""
-        hold = place_hold(**self.body(NewHoldSerializer), by=self.caller)
-        return Response(HoldSerializer(hold).data, status=201)
+        hold = place_hold(**self.body(NewLegalHoldSerializer), by=self.caller)
+        return Response(LegalHoldSerializer(hold).data, status=201)
 
 
 class LiftHoldView(Endpoint):
@@ -231,12 +233,12 @@ class LiftHoldView(Endpoint):
         "privacy",
         "Release a legal hold",
         name="holds_lift",
-        answer=HoldSerializer,
+        answer=LegalHoldSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
         """Requires ``manage_privacy``. Idempotent."""
-        return Response(HoldSerializer(lift_hold(pk, by=self.caller)).data)
+        return Response(LegalHoldSerializer(lift_hold(pk, by=self.caller)).data)
 
 
 class RetentionView(Endpoint):

@@ -12,7 +12,7 @@ from catalog.actions.deactivate_service_account import deactivate_service_accoun
 from catalog.api.describe import call
 from catalog.api.endpoint import Endpoint, one
 from catalog.api.strict import StrictSerializer, Text
-from catalog.api.under_way import EndSerializer, may_go_on
+from catalog.api.under_way import PendingWorkChoiceSerializer, may_go_on
 from catalog.models import ServiceAccount, User
 from catalog.models import TokenScope as Scope
 
@@ -102,7 +102,7 @@ class DeactivateServiceAccountView(Endpoint):
         "service accounts",
         "Deactivate a service account",
         name="service_accounts_deactivate",
-        body=EndSerializer,
+        body=PendingWorkChoiceSerializer,
         answer=ServiceAccountSerializer,
         scope=Scope.ADMIN,
     )
@@ -114,7 +114,7 @@ class DeactivateServiceAccountView(Endpoint):
         Pending work that the account started is stopped, unless ``under_way`` is ``go_on``.
         """
         account = visible_account(username, self.caller)
-        keep_pending_work = may_go_on(self.body(EndSerializer))
+        keep_pending_work = may_go_on(self.body(PendingWorkChoiceSerializer))
         account = deactivate_service_account(
             account, keep_pending_work=keep_pending_work, by=self.caller
         )

@@ -4,6 +4,7 @@ from typing import Any
 
 from django.db.models import Q, QuerySet
 from django_filters import rest_framework as filters
+from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -15,8 +16,8 @@ from catalog.api.endpoint import Endpoint, one
 from catalog.api.service_accounts import visible_account
 from catalog.api.strict import Choice, Moment, StrictSerializer, Text
 from catalog.api.under_way import (
-    EndSerializer,
-    UnderWaySerializer,
+    PendingWorkChoiceSerializer,
+    UnfinishedWorkSerializer,
     may_go_on,
     shown_under_way,
 )
@@ -48,10 +49,11 @@ class IssuedTokenSerializer(TokenSerializer):
     )
 
 
-class TokenInFullSerializer(TokenSerializer):
+@extend_schema_serializer(component_name="TokenInFull")
+class TokenDetailSerializer(TokenSerializer):
     """A token with the unfinished work that it started."""
 
-    under_way = UnderWaySerializer(
+    under_way = UnfinishedWorkSerializer(
         many=True, help_text="Unfinished work that was started with this token."
     )
 
@@ -158,7 +160,7 @@ class MyTokensView(Tokens):
 class TokenView(Endpoint):
     """``tokens/{id}/``."""
 
-    @call("tokens", "Get a token", name="tokens_read", answer=TokenInFullSerializer)
+    @call("tokens", "Get a token", name="tokens_read", answer=TokenDetailSerializer)
     def get(self, request: Request, pk: int) -> Response:
         """Includes the unfinished work that the token started.
 
@@ -178,7 +180,7 @@ class RevokeTokenView(Endpoint):
         "tokens",
         "Revoke a token",
         name="tokens_revoke",
-        body=EndSerializer,
+        body=PendingWorkChoiceSerializer,
         answer=TokenSerializer,
         scope=Scope.ADMIN,
     )
@@ -189,7 +191,7 @@ class RevokeTokenView(Endpoint):
         pipeline's token, send ``under_way: "go_on"``.
         """
         token = one(_visible(self.caller).filter(pk=pk), f"no token {pk}")
-        keep_pending_work = may_go_on(self.body(EndSerializer))
+        keep_pending_work = may_go_on(self.body(PendingWorkChoiceSerializer))
         return Response(
             TokenSerializer(
                 revoke_token(token, keep_pending_work=keep_pending_work, by=self.caller)

@@ -2,6 +2,7 @@
 
 from typing import Any, Final
 
+from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 
 from catalog.api.strict import Choice, StrictSerializer
@@ -12,13 +13,15 @@ STOP: Final = "stop"
 GO_ON: Final = "go_on"
 
 
-class EndSerializer(StrictSerializer):
+@extend_schema_serializer(component_name="End")
+class PendingWorkChoiceSerializer(StrictSerializer):
     """Whether to stop pending work (`stop`, the default) or let it continue (`go_on`)."""
 
     under_way = Choice((STOP, GO_ON), required=False)
 
 
-class UnderWaySerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="UnderWay")
+class UnfinishedWorkSerializer(serializers.Serializer[Any]):
     """An unfinished piece of work, such as an open change request."""
 
     name = serializers.CharField(help_text="For example `CR-12`.")
@@ -35,4 +38,4 @@ def may_go_on(fields: dict[str, Any]) -> bool:
 
 def shown_under_way(initiator: Cause, caller: User) -> Any:
     """Serialize the initiator's unfinished work that the caller can see."""
-    return UnderWaySerializer(visible_to(caller, under_way(initiator)), many=True).data
+    return UnfinishedWorkSerializer(visible_to(caller, under_way(initiator)), many=True).data

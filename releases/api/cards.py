@@ -7,7 +7,7 @@ from django.http import HttpResponse
 from django.utils import timezone
 from django_filters import rest_framework as filters
 from drf_spectacular.types import OpenApiTypes
-from drf_spectacular.utils import extend_schema
+from drf_spectacular.utils import extend_schema, extend_schema_serializer
 from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -50,7 +50,8 @@ class CardSummarySerializer(serializers.Serializer[Any]):
     next_review_at = serializers.DateTimeField()
 
 
-class CardLeftOutSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="CardLeftOut")
+class CardSkippedValueSerializer(serializers.Serializer[Any]):
     """A part of a document that was not imported."""
 
     path = serializers.CharField()
@@ -77,7 +78,7 @@ class CardRevisionSerializer(serializers.Serializer[Any]):
     source = serializers.ChoiceField(CardSource.choices)  # type: ignore[assignment]  # shadows a base class attribute
     evidence = serializers.IntegerField(source="evidence_id", allow_null=True)
     imported = CardImportReportSerializer(source="taken")
-    left_out = CardLeftOutSerializer(many=True)
+    left_out = CardSkippedValueSerializer(many=True)
     note = serializers.CharField()
     saved_by = serializers.CharField(source="saved_by.username")
     saved_at = serializers.DateTimeField()

@@ -87,7 +87,8 @@ class OverrideSerializer(StrictSerializer):
     )
 
 
-class PersonReadSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="PersonRead")
+class UserReadSerializer(serializers.Serializer[Any]):
     """A user."""
 
     username = serializers.CharField()
@@ -141,7 +142,7 @@ class GateSerializer(serializers.Serializer[Any]):
     waiver = serializers.IntegerField(
         allow_null=True, help_text="The ID of the waiver that covers the gate."
     )
-    manual_uploaders = PersonReadSerializer(
+    manual_uploaders = UserReadSerializer(
         many=True, help_text="Users who manually uploaded the gate's evidence. They cannot approve."
     )
 
@@ -160,13 +161,15 @@ class WaiverReadSerializer(serializers.Serializer[Any]):
     ended_at = serializers.DateTimeField(allow_null=True)
 
 
-class ExcludedSerializer(PersonReadSerializer):
+@extend_schema_serializer(component_name="Excluded")
+class ExcludedApproverSerializer(UserReadSerializer):
     """A user who has the required role but cannot approve this change."""
 
     why = serializers.CharField()
 
 
-class EligibleSerializer(PersonReadSerializer):
+@extend_schema_serializer(component_name="Eligible")
+class EligibleApproverSerializer(UserReadSerializer):
     """A user who can still approve."""
 
     away_until = serializers.DateTimeField(
@@ -182,16 +185,16 @@ class RuleSerializer(serializers.Serializer[Any]):
     required = serializers.IntegerField()  # type: ignore[assignment]  # shadows a base class attribute
     given = serializers.IntegerField()
     missing = serializers.IntegerField()
-    eligible = EligibleSerializer(many=True)
-    signed_by = PersonReadSerializer(many=True)
-    excluded = ExcludedSerializer(many=True)
+    eligible = EligibleApproverSerializer(many=True)
+    signed_by = UserReadSerializer(many=True)
+    excluded = ExcludedApproverSerializer(many=True)
 
 
 class ApprovalSerializer(serializers.Serializer[Any]):
     """A user's approval or rejection."""
 
     id = serializers.IntegerField()
-    person = PersonReadSerializer()
+    person = UserReadSerializer()
     roles = serializers.ListField(child=serializers.CharField())
     decision = serializers.ChoiceField(ApprovalDecision.choices)
     comment = serializers.CharField()
@@ -245,7 +248,7 @@ class MayBeginSerializer(serializers.Serializer[Any]):
 class OverrideReadSerializer(serializers.Serializer[Any]):
     """An override of a freeze, change window or lock."""
 
-    by = PersonReadSerializer()
+    by = UserReadSerializer()
     at = serializers.DateTimeField()
     reason = serializers.CharField()
 

@@ -4,6 +4,7 @@ from dataclasses import asdict
 from decimal import Decimal
 from typing import Any
 
+from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -22,7 +23,8 @@ from releases.gates.reproducible import checklist
 _CHANGES = ["added", "changed", "removed", "unchanged"]
 
 
-class SideSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="Side")
+class ComparedVersionSerializer(serializers.Serializer[Any]):
     """One of the two compared versions."""
 
     id = serializers.IntegerField()
@@ -31,7 +33,8 @@ class SideSerializer(serializers.Serializer[Any]):
     digest = serializers.CharField()
 
 
-class ServingSerializer(SideSerializer):
+@extend_schema_serializer(component_name="Serving")
+class DeployedChampionSerializer(ComparedVersionSerializer):
     """The version that is deployed in the environment."""
 
     release = serializers.CharField()
@@ -39,7 +42,8 @@ class ServingSerializer(SideSerializer):
     since = serializers.DateTimeField(allow_null=True)
 
 
-class MeasureSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="Measure")
+class MeasurementSerializer(serializers.Serializer[Any]):
     """A measurement. ``value`` is null if the tool reported a non-number such as ``NaN``."""
 
     value = serializers.FloatField(allow_null=True)
@@ -49,21 +53,23 @@ class MeasureSerializer(serializers.Serializer[Any]):
     dataset = serializers.CharField()
 
 
-class MetricLineSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="MetricLine")
+class MetricComparisonSerializer(serializers.Serializer[Any]):
     """A metric for the whole dataset (``slice`` is empty) or for one ``attribute=value`` slice."""
 
     metric = serializers.CharField()
     slice = serializers.CharField()
     greater_is_better = serializers.BooleanField(allow_null=True)
-    challenger = MeasureSerializer(allow_null=True)
-    champion = MeasureSerializer(allow_null=True)
+    challenger = MeasurementSerializer(allow_null=True)
+    champion = MeasurementSerializer(allow_null=True)
     difference = serializers.FloatField(allow_null=True)
     relative = serializers.FloatField(allow_null=True)
     change = serializers.ChoiceField([str(kind) for kind in Change])
     on_other_data = serializers.BooleanField()
 
 
-class ValueLineSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="ValueLine")
+class ValueChangeSerializer(serializers.Serializer[Any]):
     """A training parameter or a property of the code."""
 
     name = serializers.CharField()
@@ -72,7 +78,8 @@ class ValueLineSerializer(serializers.Serializer[Any]):
     new = serializers.CharField()
 
 
-class DataLineSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="DataLine")
+class DatasetChangeSerializer(serializers.Serializer[Any]):
     """A dataset. Digest strength is `strong` (identifies the content), `weak` or `none`.
 
     If ``change`` is ``unknown``, ``sentence`` explains why the datasets cannot be compared.
@@ -104,14 +111,14 @@ class ComparisonSerializer(serializers.Serializer[Any]):
     """A version compared with the deployed version. ``champion`` is null if none is deployed."""
 
     environment = serializers.CharField()
-    challenger = SideSerializer()
-    champion = ServingSerializer(allow_null=True)
+    challenger = ComparedVersionSerializer()
+    champion = DeployedChampionSerializer(allow_null=True)
     is_same = serializers.BooleanField()
-    metrics = MetricLineSerializer(many=True)
-    slices = MetricLineSerializer(many=True)
-    parameters = ValueLineSerializer(many=True)
-    datasets = DataLineSerializer(many=True)
-    code = ValueLineSerializer(many=True)
+    metrics = MetricComparisonSerializer(many=True)
+    slices = MetricComparisonSerializer(many=True)
+    parameters = ValueChangeSerializer(many=True)
+    datasets = DatasetChangeSerializer(many=True)
+    code = ValueChangeSerializer(many=True)
     reproducibility = CheckSerializer(many=True)
 
 

@@ -3,6 +3,7 @@
 from typing import Any
 
 from django.conf import settings
+from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 
 from catalog.api.strict import LARGEST_ID, Choice, StrictSerializer, Text
@@ -80,7 +81,8 @@ class GateRequestSerializer(serializers.Serializer[Any]):
     answered_at = serializers.DateTimeField(allow_null=True)
 
 
-class GateQuestionSerializer(StrictSerializer):
+@extend_schema_serializer(component_name="GateQuestion")
+class GateCheckSerializer(StrictSerializer):
     """A pipeline run's request to deploy."""
 
     run = Text(max_length=120, help_text="Your CI system's ID for this run.")
@@ -137,7 +139,8 @@ class ClearanceSerializer(serializers.Serializer[Any]):
     )
 
 
-class GateAnswerSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="GateAnswer")
+class GateDecisionSerializer(serializers.Serializer[Any]):
     """The gate's decision. Rejections also return `200`."""
 
     decision = serializers.ChoiceField(["approved", "rejected", "pending"])

@@ -3,6 +3,7 @@
 from typing import Any, Final
 from uuid import UUID
 
+from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 from rest_framework.permissions import AllowAny
 from rest_framework.request import Request
@@ -22,9 +23,9 @@ from integrations.deployment_gates.actions.take_call import take_call
 from integrations.deployment_gates.api.shapes import (
     ClearanceSerializer,
     ConnectedGateSerializer,
-    GateAnswerSerializer,
+    GateCheckSerializer,
+    GateDecisionSerializer,
     GatePollSerializer,
-    GateQuestionSerializer,
     GateRequestSerializer,
     NewGateSerializer,
     RunResultSerializer,
@@ -114,22 +115,22 @@ class AskView(Endpoint):
         "gates",
         "Check whether a run may deploy now",
         name="gates_ask",
-        body=GateQuestionSerializer,
-        answer=GateAnswerSerializer,
+        body=GateCheckSerializer,
+        answer=GateDecisionSerializer,
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, slug: str, name: str) -> Response:
         """Repeat the call while the decision is ``pending``. Only one run can use an approval."""
         environment = self.environment(slug, name)
-        decision = ask(environment, **self.body(GateQuestionSerializer), by=self.caller)
+        decision = ask(environment, **self.body(GateCheckSerializer), by=self.caller)
         location = request.build_absolute_uri(f"{request.path}?request={decision.gate_request}")
-        return Response(GateAnswerSerializer(decision).data, headers={"Location": location})
+        return Response(GateDecisionSerializer(decision).data, headers={"Location": location})
 
     @call(
         "gates",
         "Repeat a gate request",
         name="gates_ask_again",
-        answer=GateAnswerSerializer,
+        answer=GateDecisionSerializer,
         parameters=[query("request", int, "From the `Location` header of the POST.")],
         scope=Scope.CHANGES,
     )
@@ -145,7 +146,9 @@ class AskView(Endpoint):
         params = GatePollSerializer(data=request.query_params.dict())
         params.is_valid(raise_exception=True)
         decision = ask_again(environment, params.validated_data["request"], by=self.caller)
-        return Response(GateAnswerSerializer(decision).data, headers={"Cache-Control": "no-store"})
+        return Response(
+            GateDecisionSerializer(decision).data, headers={"Cache-Control": "no-store"}
+        )
 
 
 class RunResultView(Endpoint):
@@ -184,11 +187,13 @@ class ClearanceView(Endpoint):
         return Response(ClearanceSerializer(check_clearance(change_request)).data)
 
 
-class GateCallSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="GateCall")
+class GateWebhookSerializer(serializers.Serializer[Any]):
     """The CI system's webhook payload."""
 
 
-class TakenCallSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="TakenCall")
+class GateWebhookResponseSerializer(serializers.Serializer[Any]):
     """The result of processing the webhook."""
 
     detail = serializers.CharField()
@@ -204,8 +209,8 @@ class GateCallView(Endpoint):
         "gates",
         "Receive a CI system's webhook",
         name="gate_calls_take",
-        body=GateCallSerializer,
-        answer=TakenCallSerializer,
+        body=GateWebhookSerializer,
+        answer=GateWebhookResponseSerializer,
     )
     def post(self, request: Request, key: UUID) -> Response:
         """The signature covers the raw body. The decision is sent later in a callback.

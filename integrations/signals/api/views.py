@@ -4,6 +4,7 @@ from typing import Any, Final
 
 import orjson
 from django_filters import rest_framework as filters
+from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 from rest_framework.permissions import AllowAny
 from rest_framework.request import Request
@@ -25,7 +26,8 @@ from models_registry.models import Severity
 LARGEST: Final = 1024 * 1024
 
 
-class SourceSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="Source")
+class AlertSourceSerializer(serializers.Serializer[Any]):
     """A monitoring system that can send alerts."""
 
     name = serializers.CharField()
@@ -41,13 +43,15 @@ class SourceSerializer(serializers.Serializer[Any]):
     trouble = serializers.CharField(help_text="Why the last payload was rejected, if it was.")
 
 
-class SourceWithTokenSerializer(SourceSerializer):
+@extend_schema_serializer(component_name="SourceWithToken")
+class AlertSourceWithTokenSerializer(AlertSourceSerializer):
     """An alert source with its token, which is shown only once."""
 
     token = serializers.CharField()
 
 
-class NewSourceSerializer(StrictSerializer):
+@extend_schema_serializer(component_name="NewSource")
+class NewAlertSourceSerializer(StrictSerializer):
     """A new alert source and its automatic reaction."""
 
     name = Text(max_length=63)
@@ -61,7 +65,8 @@ class NewSourceSerializer(StrictSerializer):
     reaction = Choice(Reaction.choices, required=False)
 
 
-class SignalSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="Signal")
+class AlertSerializer(serializers.Serializer[Any]):
     """An alert received from a monitoring system."""
 
     id = serializers.IntegerField()
@@ -86,13 +91,15 @@ class SignalSerializer(serializers.Serializer[Any]):
     consequence = serializers.CharField(help_text="The automatic reaction, or why there was none.")
 
 
-class SaidSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="Said")
+class AlertPayloadSerializer(serializers.Serializer[Any]):
     """The monitoring system's webhook payload. Its format depends on the source's kind."""
 
     alerts = serializers.ListField(child=serializers.DictField(), required=False)
 
 
-class TakenSignalsSerializer(serializers.Serializer[Any]):
+@extend_schema_serializer(component_name="TakenSignals")
+class ReceivedAlertsSerializer(serializers.Serializer[Any]):
     """The number of alerts in the payload."""
 
     taken = serializers.IntegerField()
@@ -117,29 +124,29 @@ class SourcesView(Endpoint):
         "signals",
         "List alert sources",
         name="signal_sources_list",
-        answer=SourceSerializer(many=True),
+        answer=AlertSourceSerializer(many=True),
     )
     def get(self, request: Request) -> Response:
         """Returns the sources of the projects you can view, including disabled ones."""
         visible = SignalSource.objects.visible_to(self.caller).select_related("project")
-        return self.listed(visible, SourceSerializer)
+        return self.listed(visible, AlertSourceSerializer)
 
     @call(
         "signals",
         "Create an alert source",
         name="signal_sources_create",
-        body=NewSourceSerializer,
-        answer=SourceWithTokenSerializer,
+        body=NewAlertSourceSerializer,
+        answer=AlertSourceWithTokenSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
         """Requires ``manage_project``. The response includes the token for ``signals/{name}/``."""
-        fields = self.body(NewSourceSerializer)
+        fields = self.body(NewAlertSourceSerializer)
         slug = fields.pop("project", None)
         project = self.project(slug) if slug else None
         source, token = create_source(**fields, project=project, by=self.caller)
-        return Response({**SourceSerializer(source).data, "token": token}, status=201)
+        return Response({**AlertSourceSerializer(source).data, "token": token}, status=201)
 
 
 class SourceView(Endpoint):
@@ -160,11 +167,11 @@ class SourceView(Endpoint):
         "signals",
         "Get an alert source",
         name="signal_sources_read",
-        answer=SourceSerializer,
+        answer=AlertSourceSerializer,
     )
     def get(self, request: Request, name: str) -> Response:
         """Includes the last error."""
-        return Response(SourceSerializer(self.source(name)).data)
+        return Response(AlertSourceSerializer(self.source(name)).data)
 
     @call(
         "signals",
@@ -189,13 +196,13 @@ class SignalsView(Endpoint):
         "signals",
         "List alerts",
         name="signals_list",
-        answer=SignalSerializer(many=True),
+        answer=AlertSerializer(many=True),
     )
     def get(self, request: Request) -> Response:
         """Newest first, including alerts that match no environment."""
         visible = Signal.objects.visible_to(self.caller)
         return self.listed(
-            visible.select_related("source", "environment__project"), SignalSerializer
+            visible.select_related("source", "environment__project"), AlertSerializer
         )
 
 
@@ -209,8 +216,8 @@ class TakeView(Endpoint):
         "signals",
         "Receive alerts",
         name="signals_take",
-        body=SaidSerializer,
-        answer=TakenSignalsSerializer,
+        body=AlertPayloadSerializer,
+        answer=ReceivedAlertsSerializer,
         status=202,
     )
     def post(self, request: Request, source: str) -> Response:
