@@ -111,6 +111,7 @@ def test_who_is_not_signed_in_is_asked_to_sign_in(db):
                 assert answer["Location"].startswith("/accounts/login/?next=")
 
 
+@pytest.mark.slow
 def test_who_holds_no_role_in_a_project_cannot_tell_that_its_things_are_there(names):
     client = browser("olga")
     for route in of_kind("of a project"):
@@ -126,6 +127,7 @@ def test_who_holds_no_role_in_a_project_cannot_tell_that_its_things_are_there(na
         assert {404} <= found <= {302, 404, 405}, (there, found)
 
 
+@pytest.mark.slow
 def test_nothing_of_a_project_is_shown_to_who_holds_no_role_in_it(names):
     client = browser("olga")
     for route in of_kind("of the portal", "of everybody"):
@@ -135,6 +137,7 @@ def test_nothing_of_a_project_is_shown_to_who_holds_no_role_in_it(names):
             assert answer.status_code < 500, path
 
 
+@pytest.mark.slow
 def test_no_change_is_made_in_a_session_without_its_token(db):
     client = browser("admin", enforce_csrf_checks=True)
     for route in routes():
@@ -159,6 +162,7 @@ def test_a_token_that_may_not_read_reads_nothing(db):
                 assert answer.json()["required_scope"] == "read"
 
 
+@pytest.mark.slow
 def test_every_answer_says_what_a_browser_may_do_with_it(db):
     stranger, admin = browser(), browser("admin")
     asked = [(stranger, route) for route in of_kind("of a project", "of the portal")]

@@ -101,6 +101,7 @@ def test_a_long_list_goes_on_over_pages_with_few_queries(
         assert "before=" in second, name
 
 
+@pytest.mark.slow
 def test_a_place_that_is_none_is_no_error(crowd, browse):
     client = browse("admin")
     for name, args in LISTS:

@@ -69,6 +69,7 @@ JSON = st.recursive(
 
 
 @given(JSON)
+@pytest.mark.slow
 def test_what_is_written_is_what_is_read(value):
     assert loads(dumps(value)) == value
 

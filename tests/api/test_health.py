@@ -41,6 +41,7 @@ def test_the_workers_are_asked_at_most_every_five_seconds(monkeypatch):
     assert len(asked) == 2
 
 
+@pytest.mark.slow
 def test_a_lost_database_or_broker_is_named(client, db, monkeypatch, settings):
     settings.CELERY_BROKER_URL = "redis://127.0.0.1:1/0"
 

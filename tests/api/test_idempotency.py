@@ -138,6 +138,7 @@ def in_a_thread(call):
 
 
 @pytest.mark.django_db(transaction=True)
+@pytest.mark.slow
 def test_every_change_and_the_key_it_was_asked_with_are_of_one_transaction(world):
     """So that whenever a process dies, both are there or neither."""
     names, admin = furnish(world), world.as_("admin")

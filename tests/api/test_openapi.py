@@ -31,6 +31,7 @@ def test_without_its_file_the_document_is_composed(monkeypatch, tmp_path):
     assert openapi.whole_schema.__wrapped__() == {"composed": True}
 
 
+@pytest.mark.slow
 def test_it_is_openapi_3_1(nobody):
     document = nobody.get("/api/v1/schema/").json()
     assert document["openapi"].startswith("3.1")

@@ -472,6 +472,7 @@ def test_a_field_that_nobody_knows_is_refused_by_name(world, furnished):
             assert "surprise" in answer.json()["errors"], name
 
 
+@pytest.mark.slow
 def test_no_refused_call_left_anything_behind(world, furnished):
     from audit.models import Event  # noqa: PLC0415 -- only here
 

@@ -4,6 +4,8 @@ import ast
 import re
 from pathlib import Path
 
+import pytest
+
 CHECKOUT = Path(__file__).resolve().parents[2]
 TEXT = (CHECKOUT / "docs/internals/threat-model.md").read_text(encoding="utf-8")
 NAMED = re.compile(r"`(test_\w+)`")
@@ -32,6 +34,7 @@ def test_every_line_names_its_test():
     assert [line for line in lines if not NAMED.search(line)] == []
 
 
+@pytest.mark.slow
 def test_every_test_that_is_named_is_there():
     assert set(NAMED.findall(TEXT)) - defined() == set()
 

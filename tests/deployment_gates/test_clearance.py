@@ -155,6 +155,7 @@ def test_expired_request_is_not_started(world):
     assert claim(request.number, worker="one") is None
 
 
+@pytest.mark.slow
 def test_second_request_waits_and_names_its_blocker(world, ci, gate, verdict):
     first, second = approved(world), approved(world)
     answer = gate(second, run="2")
@@ -177,6 +178,7 @@ def test_second_request_waits_and_names_its_blocker(world, ci, gate, verdict):
 
 
 @pytest.mark.parametrize("kind", ["emergency", "rollback"])
+@pytest.mark.slow
 def test_urgent_request_goes_to_the_front(world, kind):
     good = world.deployed()
     world.deployed()

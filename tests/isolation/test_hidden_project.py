@@ -204,6 +204,7 @@ def check_routes(values, olga, lena):
 @pytest.mark.timeout(600)
 @pytest.mark.django_db(transaction=True)
 @pytest.mark.usefixtures("secrets")
+@pytest.mark.slow
 def test_outsiders_never_see_a_marker(settings, tmp_path, server, caplog):
     caplog.set_level(logging.ERROR, "django_structlog")
     caplog.set_level(logging.ERROR, "django.request")

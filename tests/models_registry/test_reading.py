@@ -74,6 +74,7 @@ def test_the_registry_says_how_far_it_is_and_what_changed(risk, as_):
     assert "Read it now" in as_("oskar").get(pages(risk)["registry"]).content.decode()
 
 
+@pytest.mark.slow
 def test_no_page_asks_more_often_when_there_is_more(risk, anna, as_):
     client = as_("oskar")
 

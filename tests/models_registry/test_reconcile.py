@@ -193,6 +193,7 @@ def test_rows_that_vanish_while_pages_are_read_hide_no_others(
     assert lab.findings == (["version_deleted"] if vanish == "alpha" else [])
 
 
+@pytest.mark.slow
 def test_rows_that_are_added_while_pages_are_read_are_taken_in_once(
     lab, anna, standin, monkeypatch
 ):
@@ -276,6 +277,7 @@ def test_what_an_overtaken_worker_saw_is_not_written(lab, anna, monkeypatch):
     assert not ModelVersion.objects.exists()
 
 
+@pytest.mark.slow
 def test_no_transaction_is_open_while_mlflow_is_waited_for(
     transactional_db, standin, anna, settings
 ):

@@ -66,6 +66,7 @@ def test_the_signature_is_mlflows_own():
     assert signed == b"v1,5d0IMH0RVdfirz+8uofaOss2vCj1k5yBdSDFNNWSxU8="
 
 
+@pytest.mark.slow
 def test_a_delivery_makes_the_worker_look_at_the_model(hooked, post, anna):
     anna.model("credit-risk")
     trained(anna)

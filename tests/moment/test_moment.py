@@ -68,6 +68,7 @@ def test_what_ran_then_is_not_what_runs_now(world):
     assert before.problems == now.problems == []
 
 
+@pytest.mark.slow
 def test_an_artifact_that_later_releases_leave_alone_goes_on_running(world):
     world.deployed(world.request(world.release(world.version("worker"))))
     world.deployed(world.request(world.release(world.version("payments-api"))))

@@ -94,6 +94,7 @@ def test_whoever_may_not_bar_gets_no_form_and_changes_nothing(world, running, ba
     assert as_("olga").get(reverse("portal:bar", args=[barred.pk])).status_code == 404
 
 
+@pytest.mark.slow
 def test_the_pages_take_the_same_few_queries_however_much_is_barred(world, running, barred, as_):
     client, slug = as_("priya"), world.project.slug
     pages = [

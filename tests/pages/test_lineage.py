@@ -75,6 +75,7 @@ def test_outsiders_see_none_of_it(world, as_):
         assert as_("olga").get(address).status_code == 404, address
 
 
+@pytest.mark.slow
 def test_lineage_costs_the_same_with_more_in_it(world, as_):
     version, record = trained(world)
     client = as_("vera")

@@ -73,6 +73,7 @@ def test_no_page_asks_more_often_when_there_is_more(username, world, costs):
     assert {name: pair for name, pair in found.items() if pair[1] > LIMIT} == {}
 
 
+@pytest.mark.slow
 def test_the_page_of_a_change_request_costs_the_same_with_more_on_it(world, as_):
     client = as_("tom")
     small = world.request(world.release())
@@ -86,6 +87,7 @@ def test_the_page_of_a_change_request_costs_the_same_with_more_on_it(world, as_)
     assert many <= LIMIT
 
 
+@pytest.mark.slow
 def test_the_pages_people_work_with_take_eight_queries_with_session_and_person(world, as_):
     client = as_("priya")
     waiting, done = world.request(), world.deployed()

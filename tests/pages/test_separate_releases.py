@@ -2,6 +2,7 @@
 
 from importlib import import_module
 
+import pytest
 from django.db import connection, transaction
 
 from deployments.findings.writing import open_finding
@@ -31,6 +32,7 @@ def rolled_back():
     return list(ChangeRequest.objects.filter(state="rolled_back").order_by("number"))
 
 
+@pytest.mark.slow
 def test_what_is_seldom_released_runs_on_however_much_else_arrives(world):
     seldom = shipped(world, "worker")
     for _ in range(22):
@@ -41,6 +43,7 @@ def test_what_is_seldom_released_runs_on_however_much_else_arrives(world):
     assert Deployment.objects.filter(replaced_by=None).count() == 2
 
 
+@pytest.mark.slow
 def test_the_past_reads_the_same_marked_by_deployments_by_the_upgrade_or_not_at_all(world):
     for artifacts in ("ab", "a", "c", "b", "a", "abc", "b"):
         shipped(world, *(f"part-{each}" for each in artifacts))
@@ -57,6 +60,7 @@ def test_the_past_reads_the_same_marked_by_deployments_by_the_upgrade_or_not_at_
     assert list(Deployment.objects.values_list("replaced_by")) == marks
 
 
+@pytest.mark.slow
 def test_the_way_back_passes_over_a_release_that_would_leave_the_bad_one_running(world):
     good, _, bad = (shipped(world, each) for each in ("payments-api", "worker", "payments-api"))
     back = world.deployed(roll_back(world.staging, reason="It fails.", by=world.priya))

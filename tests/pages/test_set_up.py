@@ -324,6 +324,7 @@ def test_variant_of_another_project_is_not_reused_for_other_environment_names(se
     assert in_force()["production"].policy.name == "basic-after-staging"
 
 
+@pytest.mark.slow
 def test_order_is_enforced_and_the_first_deployment_protects_production(set_up):
     for step, fields in (("environments", {"reached": "manual"}), ("policy", {}), ("people", {})):
         set_up(step, **fields)
@@ -348,6 +349,7 @@ def test_production_can_be_protected_before_the_first_release(set_up):
     assert "production is protected." in said(set_up("protection"))
 
 
+@pytest.mark.slow
 def test_invalid_workload_can_be_corrected_and_the_script_names_the_image(own):
     create_cluster("sandbox", server="http://127.0.0.1:1", by=factories.admin())
     own("environments")

@@ -93,6 +93,7 @@ def test_a_member_who_does_neither_is_refused(review, username):
         assert "reads the audit log or gives roles there" in answer.json()["detail"]
 
 
+@pytest.mark.slow
 def test_who_reads_the_whole_log_sees_access_without_a_role_in_the_project(review):
     olga = account("olga")
     set_portal_permissions(olga, permissions=["view_whole_audit"], by=account("admin"))

@@ -139,12 +139,14 @@ def test_a_rule_needs_at_least_one_person(required):
 
 @given(rule_sets(3), people)
 @settings(max_examples=300)
+@pytest.mark.slow
 def test_it_is_met_exactly_when_some_assignment_meets_it(rules, approvers):
     assert solve(rules, approvers).met is can_be_met(rules, approvers)
 
 
 @given(rule_sets(3), people)
 @settings(max_examples=300)
+@pytest.mark.slow
 def test_as_many_signatures_count_as_can(rules, approvers):
     given_now = sum(one.given for one in solve(rules, approvers).rules)
     assert given_now == most_that_count(rules, approvers)
@@ -169,6 +171,7 @@ def test_the_assignment_keeps_the_rules(rules, approvers):
 
 @given(rule_sets(), people, st.sampled_from(PEOPLE))
 @settings(max_examples=400)
+@pytest.mark.slow
 def test_another_signature_never_takes_anything_back(rules, approvers, one_more):
     before, after = solve(rules, approvers), solve(rules, approvers | {one_more})
     for was, now in zip(before.rules, after.rules, strict=True):

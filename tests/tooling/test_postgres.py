@@ -62,6 +62,7 @@ def rows(server: PostgresServer) -> int:
         return connection.execute("SELECT count(*) FROM kept").fetchone()[0]
 
 
+@pytest.mark.slow
 def test_a_kill_9_loses_no_committed_row(server, start):
     process = start()
     with server.superuser() as connection:

@@ -193,6 +193,7 @@ def test_a_moment_is_computed_beside_them_and_says_which_it_left_out(world):
     assert len(set(now.problems)) == len(now.problems)
 
 
+@pytest.mark.slow
 def test_pages_and_the_api_show_them(world, client):
     record_past_the_portal(world)
     client.force_login(factories.admin())

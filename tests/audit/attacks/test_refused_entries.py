@@ -152,6 +152,7 @@ anything = st.recursive(
 
 
 @given(data=st.dictionaries(texts, anything, max_size=4), how=st.integers(0, 5))
+@pytest.mark.slow
 def test_what_the_sequencer_lets_in_every_verifier_reads(data, how):
     body = {"actor": {"id": "usr_1"}, "data": data, "type": "t"}
     said = {

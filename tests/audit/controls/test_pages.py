@@ -92,6 +92,7 @@ def test_there_is_no_page_for_a_control_that_is_not(world, name):
     assert client_of(world.audrey).get(f"{URL}{name}/").status_code == 404
 
 
+@pytest.mark.slow
 def test_the_number_of_queries_does_not_grow(world, django_assert_max_num_queries):
     client = as_("audrey")
     client.get(PAGES[0])

@@ -210,6 +210,7 @@ def test_a_scope_of_change_requests_holds_these(world, ledger, tmp_path):
     assert status == verifier.VERIFIED, said
 
 
+@pytest.mark.slow
 def test_a_change_is_in_the_period_in_which_something_happened_to_it(world, ledger, tmp_path):
     early = world.request()
     between = timezone.now()

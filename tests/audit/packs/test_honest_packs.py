@@ -70,6 +70,7 @@ def test_a_deputy_who_signed(world, ledger, tmp_path):
     assert_verified(ledger, tmp_path)
 
 
+@pytest.mark.slow
 def test_a_week_with_a_waiver_a_freeze_an_emergency_and_a_rollback(world, ledger, tmp_path):
     waived = world.request(world.release(tested=False))
     waive(waived.number, gate="tests", reason="None yet.", expires_at=tomorrow(), by=world.rashid)

@@ -38,6 +38,7 @@ def newest_size():
 # ── which go in ──────────────────────────────────────────────────────────────────────────────────
 
 
+@pytest.mark.slow
 def test_a_pack_has_the_newest_stamp_and_the_first_that_covers_its_period(
     ledger, authority, tmp_path
 ):

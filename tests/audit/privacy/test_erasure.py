@@ -249,6 +249,7 @@ class TestReceipts:
 
 
 class TestPacks:
+    @pytest.mark.slow
     def test_packs_taken_away_before_and_built_afterwards_verify(
         self, world, ledger, erased, tmp_path
     ):

@@ -103,6 +103,7 @@ def keys_in(node):
     return {key.value for key in keys if isinstance(key.value, str)}
 
 
+@pytest.mark.slow
 def test_every_name_and_text_beside_the_log_belongs_to_one_class():
     listed = [field for each in preset_classes() for field in each.fields]
     assert len(listed) == len(set(listed))

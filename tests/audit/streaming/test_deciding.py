@@ -154,6 +154,7 @@ def writes(pk):
     ]
 
 
+@pytest.mark.slow
 def test_every_deed_of_the_pages_is_refused_to_others(auditor, destination):
     letter_for(destination)
     tom = factories.person("tom")

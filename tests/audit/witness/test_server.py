@@ -85,6 +85,7 @@ def test_one_of_two_contradicting_requests_at_once_wins(process, log):
     assert sorted(answer.status_code for answer in answers) == [200, *[409] * 7]
 
 
+@pytest.mark.slow
 def test_a_witness_that_is_killed_never_contradicts_itself(log, tmp_path):
     """Whatever it cosigned before a kill, what it cosigns afterwards continues it."""
     process = WitnessProcess(tmp_path, str(log.key.verifier))
