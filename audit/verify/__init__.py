@@ -1,1 +1,1 @@
-"""The verifier: one file that an auditor takes away and runs without the portal."""
+"""The standalone verifier: a single file that auditors run without Gatehouse."""

@@ -1,24 +1,24 @@
 #!/usr/bin/env python3
 # Generated from audit/verify/src/ by `python -m devkit.build_programs`. Do not edit.
-"""Verify what a Gatehouse portal gave away, without the portal, its database, or a network.
+"""Verify files exported from Gatehouse, without Gatehouse, its database or a network.
 
     gatehouse_verify.py PACK.zip             an evidence pack, or the folder it was unpacked into
     gatehouse_verify.py LOG_DIRECTORY        the published log: checkpoint, tiles, entries
-    gatehouse_verify.py RECEIPT.zip          the receipt of an erasure
+    gatehouse_verify.py RECEIPT.zip          an erasure receipt
     gatehouse_verify.py EVENT.tlog-proof --entry EVENT.json
 
-    --log-key KEY      the log's verifier key (or a file that holds it), from where you trust
-    --policy FILE      a tlog-policy: which logs, which witnesses, how many of them
+    --log-key KEY      the log's verifier key (or a file containing it), from a trusted source
+    --policy FILE      a tlog-policy: trusted logs, witnesses and the required quorum
     --signers FILE     an allowed_signers file for the manifest of a pack
-    --earlier FILE     a checkpoint that you kept from before: what is here must continue it
-    --forms            read every entry of a whole log, and look whether it can be read in one way only
+    --earlier FILE     an earlier checkpoint that the log must be consistent with
+    --forms            check that every entry of a full log is canonical JSON
 
-Exit status: 0 verified; 1 something is wrong; 2 something could not be checked. What a pack shows is only
-as good as the keys that it is checked with: without --log-key and --signers they are the pack's own, and
-the limits that are printed say so. --strict lets every such limit count as "could not be checked".
+Exit status: 0 verified; 1 a check failed; 2 a check could not run. The result is only as trustworthy
+as the keys used. Without --log-key and --signers, the pack's own keys are used and the output lists
+this as a limit. --strict treats every limit as a check that could not run.
 
-Needs Python 3.9 or newer and the package `cryptography`. Take this file from where you trust, not from the
-pack that you check. One file on purpose: it is to be read by whoever relies on it. Formats: RFC 6962
+Requires Python 3.9 or newer and the `cryptography` package. Get this file from a trusted source, not
+from the pack being verified. It is a single file so that it is easy to review. Formats: RFC 6962
 trees; C2SP signed-note, tlog-checkpoint, tlog-cosignature, tlog-tiles, tlog-proof, tlog-policy; OpenSSH
 signatures (PROTOCOL.sshsig); RFC 3161 time stamps; docs/evidence-packs.md for the pack.
 """
@@ -56,11 +56,11 @@ from typing import IO, Any
 
 
 class Refused(Exception):
-    """What was read contradicts itself, its signature or its format: something is wrong."""
+    """A check failed: the input contradicts itself, its signature or its format."""
 
 
 class Absent(Exception):
-    """Something that a check needs is not there: the check could not be made."""
+    """A check could not run because a required input is missing."""
 
 
 # ── crypto.py ─────────────────────────────────────────────────────────────────────────────────────
@@ -70,7 +70,7 @@ try:
     from cryptography.exceptions import InvalidSignature
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
     from cryptography.hazmat.primitives.serialization import load_pem_public_key
-except ImportError:  # said in a finding: nothing signed can be checked then
+except ImportError:  # signature checks then report that they could not run
     Ed25519PublicKey = InvalidSignature = load_pem_public_key = None  # type: ignore[assignment, misc]
 
 
@@ -93,24 +93,24 @@ def node_hash(left: bytes, right: bytes) -> bytes:
 
 
 def root_of_inclusion(index: int, size: int, leaf: bytes, path: Sequence[bytes]) -> bytes:
-    """Return the root to which an inclusion proof leads (RFC 9162, section 2.1.3.2)."""
+    """Compute the root hash from an inclusion proof (RFC 9162, section 2.1.3.2)."""
     if not 0 <= index < size:
         raise Refused(f"A tree of size {size} has no leaf {index}.")
-    if any(len(each) != HASH for each in path):
-        raise Refused(f"A hash of the proof has not {HASH} bytes.")
-    here, last, node = index, size - 1, leaf
+    if any(len(sibling) != HASH for sibling in path):
+        raise Refused(f"Each hash in the proof must have {HASH} bytes.")
+    position, last, node = index, size - 1, leaf
     for sibling in path:
         if last == 0:
-            raise Refused("The proof is longer than the tree is high.")
-        if here & 1 or here == last:
+            raise Refused("The proof is too long.")
+        if position & 1 or position == last:
             node = node_hash(sibling, node)
-            while here and not here & 1:
-                here, last = here >> 1, last >> 1
+            while position and not position & 1:
+                position, last = position >> 1, last >> 1
         else:
             node = node_hash(node, sibling)
-        here, last = here >> 1, last >> 1
+        position, last = position >> 1, last >> 1
     if last != 0:
-        raise Refused("The proof ends below the root.")
+        raise Refused("The proof is too short.")
     return node
 
 
@@ -118,7 +118,8 @@ def root_of_perfect(data: bytes) -> bytes:
     """Return the root over 256 hashes."""
     sha256 = hashlib.sha256
     nodes = [
-        sha256(b"\x01" + data[at : at + 2 * HASH]).digest() for at in range(0, len(data), 2 * HASH)
+        sha256(b"\x01" + data[offset : offset + 2 * HASH]).digest()
+        for offset in range(0, len(data), 2 * HASH)
     ]
     while len(nodes) > 1:
         pairs = iter(nodes)
@@ -132,14 +133,14 @@ def frontier_of(hashes: Iterable[bytes]) -> list[bytes]:
     for size, node in enumerate(hashes):
         bits = size
         while bits & 1:
-            node = node_hash(stack.pop(), node)  # noqa: PLW2901 -- it climbs
+            node = node_hash(stack.pop(), node)  # noqa: PLW2901 -- moves up the tree
             bits >>= 1
         stack.append(node)
     return stack
 
 
 def fold(nodes: Sequence[bytes]) -> bytes:
-    """Return the root over perfect subtrees of falling size."""
+    """Combine perfect subtrees of decreasing size into their root hash."""
     if not nodes:
         return EMPTY_ROOT
     root = nodes[-1]
@@ -149,7 +150,7 @@ def fold(nodes: Sequence[bytes]) -> bytes:
 
 
 def tile_path(level: int | str, index: int, width: int = WIDTH) -> str:
-    """Return a tile's path below the log's prefix."""
+    """Return a tile's path relative to the log's prefix."""
     groups = [f"{index % 1000:03d}"]
     rest = index // 1000
     while rest:
@@ -160,13 +161,13 @@ def tile_path(level: int | str, index: int, width: int = WIDTH) -> str:
 
 def entries_of(bundle: bytes) -> list[bytes]:
     """Return the entries of a bundle."""
-    entries, at, end = [], 0, len(bundle)
-    while at + 2 <= end:
-        stop = at + 2 + (bundle[at] << 8 | bundle[at + 1])
-        entries.append(bundle[at + 2 : stop])
-        at = stop
-    if at != end:
-        raise Refused("A bundle of entries is cut short.")
+    entries, offset, end = [], 0, len(bundle)
+    while offset + 2 <= end:
+        stop = offset + 2 + (bundle[offset] << 8 | bundle[offset + 1])
+        entries.append(bundle[offset + 2 : stop])
+        offset = stop
+    if offset != end:
+        raise Refused("An entry bundle is truncated.")
     return entries
 
 
@@ -178,47 +179,49 @@ _NUMBER = re.compile(r"0|[1-9][0-9]{0,18}")
 
 
 def of_base64(text: str) -> bytes:
-    """Return the bytes of base64 in its one usual spelling."""
+    """Decode canonical Base64."""
     try:
         data = base64.b64decode(text.encode("ascii"), validate=True)
     except (binascii.Error, UnicodeEncodeError) as error:
-        raise Refused(f"{text!r:.80} is no base64.") from error
+        raise Refused(f"{text!r:.80} is not valid Base64.") from error
     if base64.b64encode(data).decode() != text:
-        raise Refused(f"{text!r:.80} is not the usual spelling of its base64.")
+        raise Refused(f"{text!r:.80} is not canonical Base64.")
     return data
 
 
 def number_of(text: str) -> int:
-    """Return a decimal number without leading zeros."""
+    """Parse a decimal number without leading zeros."""
     if not _NUMBER.fullmatch(text):
-        raise Refused(f"{text!r:.40} is no decimal number without leading zeros.")
+        raise Refused(f"{text!r:.40} is not a decimal number without leading zeros.")
     return int(text)
 
 
 def _refuse_float(text: str) -> Any:
-    raise Refused(f"The number {text:.40} has no place in an entry.")
+    raise Refused(f"Entries must not contain the non-integer number {text:.40}.")
 
 
 def _exact_int(text: str) -> int:
     number = int(text) if len(text) < 18 else LARGEST_INTEGER + 1
     if abs(number) > LARGEST_INTEGER:
-        raise Refused(f"The number {text:.40} is beyond those that all readers of JSON read alike.")
+        raise Refused(
+            f"The number {text:.40} is outside the range that JSON parsers handle exactly."
+        )
     return number
 
 
 def _no_double(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    found = dict(pairs)
-    if len(found) != len(pairs):
-        raise Refused("A JSON object names a member twice.")
-    return found
+    result = dict(pairs)
+    if len(result) != len(pairs):
+        raise Refused("A JSON object has a duplicate key.")
+    return result
 
 
 def json_of(raw: bytes) -> Any:
-    """Return a JSON document in which no member is named twice."""
+    """Parse JSON, rejecting duplicate keys."""
     try:
         return json.loads(raw.decode(), object_pairs_hook=_no_double)
     except (ValueError, RecursionError) as error:
-        raise Refused(f"It is not JSON: {error!r:.120}.") from error
+        raise Refused(f"Invalid JSON: {error!r:.120}.") from error
 
 
 # ── notes.py ──────────────────────────────────────────────────────────────────────────────────────
@@ -238,33 +241,33 @@ class Key:
 
     @property
     def id(self) -> bytes:
-        """The four bytes by which signature lines name it."""
+        """The four bytes that identify the key in signature lines."""
         text = self.name.encode() + b"\n" + bytes([self.type]) + self.public
         return hashlib.sha256(text).digest()[:4]
 
     @classmethod
     def of(cls, text: str) -> Key:
-        """Read one."""
+        """Parse a verifier key."""
         parts = text.strip().split("+", 2)
         if len(parts) != 3 or not parts[0]:
-            raise Refused(f"{text!r:.80} is no verifier key.")
+            raise Refused(f"{text!r:.80} is not a valid verifier key.")
         data = of_base64(parts[2])
         if not data or _KEY_SIZE.get(data[0]) != len(data) - 1:
-            raise Refused(f"The verifier key {parts[0]:.80} is of a type that is not known here.")
+            raise Refused(f"The verifier key {parts[0]:.80} has an unsupported type.")
         key = cls(parts[0], data[0], data[1:])
         if key.id.hex() != parts[1]:
-            raise Refused(f"The hash in the verifier key {parts[0]:.80} is not that of the key.")
+            raise Refused(f"The hash in the verifier key {parts[0]:.80} does not match the key.")
         return key
 
     def __str__(self) -> str:
         return f"{self.name}+{self.id.hex()}"
 
     def verify(self, text: str, payload: bytes) -> int | None:
-        """Check a signature over a note; return the time that a cosignature states."""
+        """Verify a signature on a note and return its time if it is a cosignature."""
         time = None
         if self.type != ED25519:
             if len(payload) < 8:
-                raise Refused(f"The cosignature of {self} is cut short.")
+                raise Refused(f"The cosignature of {self} is truncated.")
             time, payload = int.from_bytes(payload[:8], "big"), payload[8:]
         _verify_signature(self, payload, _message(self, text, time or 0))
         return time
@@ -275,15 +278,15 @@ def _message(key: Key, text: str, time: int) -> bytes:
         return text.encode()
     if key.type == COSIGNATURE:
         return f"cosignature/v1\ntime {time}\n{text}".encode()
-    seen = Checkpoint.of_text(text)
+    checkpoint = Checkpoint.of_text(text)
     return b"".join(
         (
             b"subtree/v1\n\x00",
             _short(key.name),
             struct.pack(">Q", time),
-            _short(seen.origin),
-            struct.pack(">QQ", 0, seen.size),
-            seen.root,
+            _short(checkpoint.origin),
+            struct.pack(">QQ", 0, checkpoint.size),
+            checkpoint.root,
         )
     )
 
@@ -297,14 +300,16 @@ def _short(text: str) -> bytes:
 
 def _verify_signature(key: Key, signature: bytes, message: bytes) -> None:
     if Ed25519PublicKey is None:
-        raise Absent("Signatures need the package `cryptography`:  pip install cryptography")
+        raise Absent(
+            "Verifying signatures requires the `cryptography` package. Run: pip install cryptography"
+        )
     try:
         if key.type == ML_DSA_COSIGNATURE:
             _ml_dsa_key(key.public).verify(signature, message)
         else:
             Ed25519PublicKey.from_public_bytes(key.public).verify(signature, message)
     except InvalidSignature:
-        raise Refused(f"The signature of {key} is not over this text.") from None
+        raise Refused(f"The signature of {key} does not match the text.") from None
 
 
 def _ml_dsa_key(public: bytes) -> Any:
@@ -324,33 +329,33 @@ class Note:
 
     @classmethod
     def of(cls, raw: bytes) -> Note:
-        """Read one; nothing is verified yet."""
+        """Parse a signed note without verifying it."""
         try:
-            whole = raw.decode()
+            decoded = raw.decode()
         except UnicodeDecodeError:
-            raise Refused("A signed note is UTF-8 text.") from None
-        if re.search(r"[\x00-\x09\x0b-\x1f]", whole):
-            raise Refused("A signed note holds no control characters but newlines.")
-        text, gap, below = whole.rpartition("\n\n")
-        if not gap or not below.endswith("\n"):
-            raise Refused("A signed note is a text, an empty line, and lines of signatures.")
-        lines = below[:-1].split("\n")
+            raise Refused("A signed note must be UTF-8 text.") from None
+        if re.search(r"[\x00-\x09\x0b-\x1f]", decoded):
+            raise Refused("A signed note must not contain control characters other than newlines.")
+        text, separator, signature_block = decoded.rpartition("\n\n")
+        if not separator or not signature_block.endswith("\n"):
+            raise Refused("A signed note must consist of text, an empty line and signature lines.")
+        lines = signature_block[:-1].split("\n")
         if len(lines) > 100:
-            raise Refused("A note with more than 100 signatures is not read.")
+            raise Refused("A note must not have more than 100 signatures.")
         return cls(text + "\n", tuple(cls._line(line) for line in lines))
 
     @staticmethod
     def _line(line: str) -> tuple[str, bytes, bytes]:
-        found = re.fullmatch(r"\u2014 ([^\s+]+) (\S+)", line)
-        if found is None:
-            raise Refused(f"{line!r:.80} is no signature line.")
-        data = of_base64(found[2])
+        match = re.fullmatch(r"\u2014 ([^\s+]+) (\S+)", line)
+        if match is None:
+            raise Refused(f"{line!r:.80} is not a valid signature line.")
+        data = of_base64(match[2])
         if len(data) <= 4:
-            raise Refused(f"The signature of {found[1]:.80} is empty.")
-        return found[1], data[:4], data[4:]
+            raise Refused(f"The signature of {match[1]:.80} is empty.")
+        return match[1], data[:4], data[4:]
 
     def signed_by(self, keys: Iterable[Key]) -> list[tuple[Key, int | None]]:
-        """Return the known keys whose signatures hold; one that does not hold is refused."""
+        """Return the given keys that signed the note. Raises if one of their signatures is invalid."""
         return [
             (key, key.verify(self.text, payload))
             for name, key_id, payload in self.signatures
@@ -369,14 +374,16 @@ class Checkpoint:
 
     @classmethod
     def of_text(cls, text: str) -> Checkpoint:
-        """Read the text of one."""
+        """Parse a checkpoint."""
         lines = text.split("\n")
         if len(lines) < 4 or lines[-1] or not lines[0]:
-            raise Refused("A checkpoint has at least three lines, and each ends with a newline.")
-        found = cls(lines[0], number_of(lines[1]), of_base64(lines[2]))
-        if len(found.root) != HASH or (found.size == 0 and found.root != EMPTY_ROOT):
-            raise Refused("The checkpoint's root is none.")
-        return found
+            raise Refused(
+                "A checkpoint must have at least three lines, each ending with a newline."
+            )
+        checkpoint = cls(lines[0], number_of(lines[1]), of_base64(lines[2]))
+        if len(checkpoint.root) != HASH or (checkpoint.size == 0 and checkpoint.root != EMPTY_ROOT):
+            raise Refused("The checkpoint's root hash is invalid.")
+        return checkpoint
 
 
 # ── report.py ─────────────────────────────────────────────────────────────────────────────────────
@@ -389,41 +396,41 @@ SAID_PER_CHECK = 10
 
 @dataclass
 class Report:
-    """Sentences about what was checked (ok), what is wrong, what was not checked, and limits."""
+    """Collects findings: passed, failed and skipped checks, and limits."""
 
     findings: list[tuple[str, str, str]] = field(default_factory=list)
     _said: Counter[str] = field(default_factory=Counter)
 
-    def ok(self, check: str, sentence: str) -> None:
-        """Say what was checked and held."""
-        self.findings.append(("ok", check, sentence))
+    def ok(self, check: str, message: str) -> None:
+        """Record a passed check."""
+        self.findings.append(("ok", check, message))
 
-    def wrong(self, check: str, sentence: str) -> None:
-        """Say what is wrong; the eleventh of a kind is only counted."""
+    def wrong(self, check: str, message: str) -> None:
+        """Record a failure. After the first ten per check, failures are only counted."""
         self._said[check] += 1
         if self._said[check] <= SAID_PER_CHECK:
-            self.findings.append(("wrong", check, sentence))
+            self.findings.append(("wrong", check, message))
 
-    def unchecked(self, check: str, sentence: str) -> None:
-        """Say what could not be checked, and why."""
-        self.findings.append(("unchecked", check, sentence))
+    def unchecked(self, check: str, message: str) -> None:
+        """Record that a check could not run."""
+        self.findings.append(("unchecked", check, message))
 
-    def limit(self, check: str, sentence: str) -> None:
-        """Say what even a perfect result does not show."""
-        self.findings.append(("limit", check, sentence))
+    def limit(self, check: str, message: str) -> None:
+        """Record something that a passing result does not prove."""
+        self.findings.append(("limit", check, message))
 
     def is_wrong(self, check: str) -> bool:
-        """Return whether anything was wrong there."""
+        """Return whether a check has failed."""
         return self._said[check] > 0
 
     def all_findings(self) -> list[tuple[str, str, str]]:
-        """Return the findings, with a count where not all were said."""
-        more = [
-            ("wrong", check, f"… and {number - SAID_PER_CHECK} more of this kind.")
-            for check, number in self._said.items()
-            if number > SAID_PER_CHECK
+        """Return the findings, followed by the number of omitted failures per check."""
+        summaries = [
+            ("wrong", check, f"… and {count - SAID_PER_CHECK} more of this kind.")
+            for check, count in self._said.items()
+            if count > SAID_PER_CHECK
         ]
-        return self.findings + more
+        return self.findings + summaries
 
     def status(self, *, strict: bool) -> int:
         """Return the exit status."""
@@ -436,25 +443,25 @@ class Report:
 
 
 class Check:
-    """Turns what a check raises into findings: nothing hostile ends the whole run."""
+    """Converts a check's exceptions to findings, so that malicious input cannot abort the run."""
 
     def __init__(self, report: Report, name: str) -> None:
         self._report, self._name = report, name
 
     def __enter__(self) -> None:
-        """Begin the check."""
+        """Start the check."""
 
     def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> bool:
-        """Say what stopped it."""
+        """Record any exception as a finding."""
         if isinstance(error, Absent):
             self._report.unchecked(self._name, str(error))
         elif isinstance(error, Refused):
             self._report.wrong(self._name, str(error))
         elif isinstance(error, (OSError, MemoryError)):
-            self._report.unchecked(self._name, f"It could not be read: {error!r}.")
+            self._report.unchecked(self._name, f"Cannot read the input: {error!r}.")
         elif isinstance(error, Exception):
-            # Whatever a reader of formats raises, and a document of another shape than was expected.
-            self._report.wrong(self._name, f"It is not in its format: {error!r:.200}.")
+            # Any parser error or unexpected document structure.
+            self._report.wrong(self._name, f"The input is malformed: {error!r:.200}.")
         else:
             return False
         return True
@@ -477,16 +484,16 @@ _CANONICAL = json.JSONEncoder(sort_keys=True, separators=(",", ":"), ensure_asci
 
 
 def entry_of(raw: bytes) -> dict[str, Any]:
-    """Return an entry. Its canonical form is checked: then its bytes say one thing only."""
+    """Parse an entry and check that it is canonical, and therefore unambiguous."""
     try:
         entry = _ENTRIES.decode(raw.decode())
-        form = _CANONICAL.encode(entry)
+        canonical = _CANONICAL.encode(entry)
     except (ValueError, RecursionError) as error:
-        raise Refused(f"An entry is not JSON: {error!r:.120}.") from error
+        raise Refused(f"An entry is not valid JSON: {error!r:.120}.") from error
     if not isinstance(entry, dict) or entry.keys() != _MEMBERS or entry["v"] != 1:
-        raise Refused("An entry has not the members that an entry has.")
-    if form.encode("utf-8", "surrogatepass") != raw:
-        raise Refused(f"The entry {entry['id']!r:.40} is not in its canonical form (RFC 8785).")
+        raise Refused("An entry has missing or unexpected fields.")
+    if canonical.encode("utf-8", "surrogatepass") != raw:
+        raise Refused(f"The entry {entry['id']!r:.40} is not canonical JSON (RFC 8785).")
     if not isinstance(entry["body"], dict) or not isinstance(entry["seq"], int):
         raise Refused(f"The entry {entry['id']!r:.40} has no body.")
     return entry
@@ -500,21 +507,21 @@ def _require_form(number: int, entry: bytes) -> None:
 
 
 def _tail_of(entry: bytes) -> re.Match[bytes] | None:
-    """Return what stands at an entry's end. Quotes inside strings are escaped, so its last id is its own."""
-    begins = entry.rfind(b'"id":"')
-    return None if begins < 0 else _TAIL.fullmatch(entry, begins)
+    """Match the fields at an entry's end. Quotes in strings are escaped, so the last ID is the entry's."""
+    start = entry.rfind(b'"id":"')
+    return None if start < 0 else _TAIL.fullmatch(entry, start)
 
 
 # ── limits.py ─────────────────────────────────────────────────────────────────────────────────────
 # Limits on the size and the file names of untrusted input.
 
 SMALL = 16 * 1024 * 1024
-"""Bytes. What is read at once is never larger."""
+"""The largest amount of data that is read into memory at once."""
 
 MOST_FILES = 5_000_000
 MOST_BYTES = 64 * 1024**3
 MOST_INFLATED = 250
-"""A pack is text: it does not shrink to less than a 250th. What does is a bomb."""
+"""Packs contain text, so a higher compression ratio indicates a ZIP bomb."""
 
 _NAME = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._-]{0,199}(?:/[A-Za-z0-9_][A-Za-z0-9._-]{0,199}){0,12}")
 
@@ -524,25 +531,25 @@ _NAME = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._-]{0,199}(?:/[A-Za-z0-9_][A-Za-z0-9
 
 
 class Folder:
-    """Files below a directory. Links and devices are refused, and nothing outside is opened."""
+    """The files in a directory. Rejects links and devices and opens nothing outside it."""
 
     def __init__(self, path: str) -> None:
         self.path = path
         self._sizes: dict[str, int] = {}
         for base, folders, files in os.walk(path, followlinks=False):
             for name in [*folders, *files]:
-                whole = os.path.join(base, name)  # noqa: PTH118 -- a million of them
-                self._note(whole, os.lstat(whole))
+                full_path = os.path.join(base, name)  # noqa: PTH118 -- faster for millions of files
+                self._note(full_path, os.lstat(full_path))
 
-    def _note(self, whole: str, found: os.stat_result) -> None:
-        if stat.S_ISDIR(found.st_mode):
+    def _note(self, full_path: str, file_stat: os.stat_result) -> None:
+        if stat.S_ISDIR(file_stat.st_mode):
             return
-        name = os.path.relpath(whole, self.path).replace(os.sep, "/")
-        if not stat.S_ISREG(found.st_mode):
-            raise Refused(f"{name!r:.120} is a link or a device; a file was expected.")
+        name = os.path.relpath(full_path, self.path).replace(os.sep, "/")
+        if not stat.S_ISREG(file_stat.st_mode):
+            raise Refused(f"{name!r:.120} is a link or device instead of a regular file.")
         if len(self._sizes) >= MOST_FILES:
             raise Refused(f"There are more than {MOST_FILES} files.")
-        self._sizes[name] = found.st_size
+        self._sizes[name] = file_stat.st_size
 
     def names(self) -> Iterable[str]:
         """Return the paths of all files."""
@@ -553,29 +560,29 @@ class Folder:
         return name in self._sizes
 
     def size(self, name: str) -> int:
-        """Return its size in bytes."""
+        """Return a file's size in bytes."""
         return self._sizes[name]
 
     def open(self, name: str) -> IO[bytes]:
-        """Open a file that is there."""
+        """Open a file for reading."""
         if name not in self._sizes:
-            raise Absent(f"{name} is not there.")
-        whole = os.path.join(self.path, *name.split("/"))  # noqa: PTH118 -- a string compared as it is
-        return os.fdopen(os.open(whole, os.O_RDONLY | getattr(os, "O_NOFOLLOW", 0)), "rb")
+            raise Absent(f"{name} is missing.")
+        full_path = os.path.join(self.path, *name.split("/"))  # noqa: PTH118 -- a string compared as it is
+        return os.fdopen(os.open(full_path, os.O_RDONLY | getattr(os, "O_NOFOLLOW", 0)), "rb")
 
     def close(self) -> None:
-        """There is nothing to close."""
+        """Do nothing. A folder has no open resources."""
 
 
 class Zip:
-    """Members of a ZIP. What no honest pack holds is refused before anything is unpacked."""
+    """The members of a ZIP archive. Unsafe archives are rejected before anything is extracted."""
 
     def __init__(self, path: str) -> None:
         self.path = path
         try:
             self._zip = zipfile.ZipFile(path)
         except (zipfile.BadZipFile, ValueError, EOFError, NotImplementedError) as error:
-            raise Refused(f"It is no ZIP that can be read: {error}.") from error
+            raise Refused(f"Cannot read the ZIP archive: {error}.") from error
         self._members: dict[str, zipfile.ZipInfo] = {}
         try:
             self._refuse_bombs(Path(path).stat().st_size)
@@ -585,31 +592,31 @@ class Zip:
             self._zip.close()
             raise
 
-    def _refuse_bombs(self, whole: int) -> None:
+    def _refuse_bombs(self, archive_size: int) -> None:
         members = self._zip.infolist()
         if len(members) > MOST_FILES:
             raise Refused(f"The ZIP has more than {MOST_FILES} members.")
         packed = sum(member.compress_size for member in members)
         unpacked = sum(member.file_size for member in members)
-        if packed > whole:
+        if packed > archive_size:
             raise Refused("The members of the ZIP overlap.")
-        if unpacked > MOST_BYTES or unpacked > MOST_INFLATED * whole + SMALL:
+        if unpacked > MOST_BYTES or unpacked > MOST_INFLATED * archive_size + SMALL:
             raise Refused(
-                f"The ZIP of {whole} bytes would unpack to {unpacked}: it looks like a bomb, and was "
-                "not opened."
+                f"The ZIP of {archive_size} bytes would expand to {unpacked} bytes. It looks like "
+                "a ZIP bomb and was not opened."
             )
 
     def _take(self, member: zipfile.ZipInfo) -> None:
         name = member.orig_filename
         if name != member.filename or not _NAME.fullmatch(name):
-            raise Refused(f"The ZIP has a member with the name {name!r:.120}.")
+            raise Refused(f"The ZIP has a member with the invalid name {name!r:.120}.")
         if name in self._members:
             raise Refused(f"The ZIP has two members with the name {name}.")
         if member.flag_bits & 1 or member.compress_type not in {0, 8}:
-            raise Refused(f"{name} is encrypted, or packed in an unusual way.")
+            raise Refused(f"{name} is encrypted or uses an unsupported compression method.")
         kind = stat.S_IFMT(member.external_attr >> 16)
         if kind not in {0, stat.S_IFREG}:
-            raise Refused(f"{name} is a link or a device; a file was expected.")
+            raise Refused(f"{name} is a link or device instead of a regular file.")
         self._members[name] = member
 
     def names(self) -> Iterable[str]:
@@ -621,13 +628,13 @@ class Zip:
         return name in self._members
 
     def size(self, name: str) -> int:
-        """Return its unpacked size in bytes, as it says itself; reading stops there."""
+        """Return a member's declared uncompressed size. Reading stops at that size."""
         return self._members[name].file_size
 
     def open(self, name: str) -> IO[bytes]:
-        """Open a member that is there."""
+        """Open a member for reading."""
         if name not in self._members:
-            raise Absent(f"{name} is not there.")
+            raise Absent(f"{name} is missing.")
         return _Unpacking(self._zip, self._members[name])  # type: ignore[return-value]  # the part of a stream that is used
 
     def close(self) -> None:
@@ -636,16 +643,16 @@ class Zip:
 
 
 class _Unpacking(io.RawIOBase):
-    """A member that is being unpacked: what is broken in it is refused, not raised as it comes."""
+    """Reads a ZIP member and reports corruption as a failed check."""
 
     def __init__(self, archive: zipfile.ZipFile, member: zipfile.ZipInfo) -> None:
         super().__init__()
         self._name = member.filename
         self._inner = self._refusing(lambda: archive.open(member))
 
-    def _refusing(self, act: Callable[[], Any]) -> Any:
+    def _refusing(self, operation: Callable[[], Any]) -> Any:
         try:
-            return act()
+            return operation()
         except (
             zipfile.BadZipFile,
             zlib.error,
@@ -680,26 +687,26 @@ _opened: dict[tuple[str, int], Source] = {}
 
 
 def source_at(path: str) -> Source:
-    """Open a folder or a ZIP; every worker process opens its own, since two may not share a position."""
-    here = (path, os.getpid())
-    if here not in _opened:
-        _opened[here] = Folder(path) if Path(path).is_dir() else Zip(path)
-    return _opened[here]
+    """Open a folder or ZIP archive, once per process because file positions cannot be shared."""
+    key = (path, os.getpid())
+    if key not in _opened:
+        _opened[key] = Folder(path) if Path(path).is_dir() else Zip(path)
+    return _opened[key]
 
 
 def close_sources() -> None:
-    """Close what this run opened."""
+    """Close all open sources."""
     for source in _opened.values():
         source.close()
     _opened.clear()
 
 
 def read(source: Source, name: str, limit: int = SMALL) -> bytes:
-    """Return a file's bytes.
+    """Return a file's contents.
 
     Raises:
-        Absent: it is not there.
-        Refused: it is larger than what such a file can be.
+        MissingInput: The file does not exist.
+        CheckFailed: The file exceeds the size limit.
     """
     with closing(source.open(name)) as stream:
         data: bytes = stream.read(limit + 1)
@@ -709,19 +716,19 @@ def read(source: Source, name: str, limit: int = SMALL) -> bytes:
 
 
 def hashes_of(path: str, names: list[str]) -> list[tuple[str, str]]:
-    """Return the SHA-256 of files; a file that cannot be read has a sentence instead."""
+    """Return each file's SHA-256 hash, or an error message if it is unreadable."""
     source = source_at(path)
-    found = []
+    hashes = []
     for name in names:
         digest = hashlib.sha256()
         try:
             with closing(source.open(name)) as stream:
                 for chunk in iter(partial(stream.read, 1 << 20), b""):
                     digest.update(chunk)
-            found.append((name, digest.hexdigest()))
+            hashes.append((name, digest.hexdigest()))
         except (Refused, Absent, OSError) as error:
-            found.append((name, f"it cannot be read ({error})"))
-    return found
+            hashes.append((name, f"cannot read the file ({error})"))
+    return hashes
 
 
 # ── tiles.py ──────────────────────────────────────────────────────────────────────────────────────
@@ -732,7 +739,7 @@ _OF_THE_LOG, _REFUSALS = b"audit-log/1", b'"type":"audit.refusals_settled"'
 
 @dataclass(frozen=True)
 class Tiles:
-    """The tiles of a tree of a size, in a folder or a ZIP, below a prefix."""
+    """The tiles of a tree, under a prefix in a folder or ZIP archive."""
 
     path: str
     prefix: str
@@ -747,17 +754,17 @@ class Tiles:
         return -(-(self.size >> 8 * level) // WIDTH)
 
     def get(self, level: int, index: int) -> bytes | None:
-        """Return a tile's hashes; None when it is not there. A fuller tile serves as well."""
-        wanted = self.width(level, index) * HASH
+        """Return a tile's hashes, or None if it is missing. Accepts a wider tile."""
+        expected_size = self.width(level, index) * HASH
         data = self._first(str(level), index, self.width(level, index), WIDTH * HASH)
         if data is None:
             return None
-        if len(data) % HASH or len(data) < wanted:
-            raise Refused(f"{tile_path(level, index)} has {len(data)} bytes, not {wanted}.")
-        return data[:wanted]
+        if len(data) % HASH or len(data) < expected_size:
+            raise Refused(f"{tile_path(level, index)} has {len(data)} bytes, not {expected_size}.")
+        return data[:expected_size]
 
     def bundle(self, index: int) -> list[bytes] | None:
-        """Return the entries of a bundle; None when it is not there."""
+        """Return a bundle's entries, or None if it is missing."""
         width = self.width(0, index)
         data = self._first("entries", index, width, WIDTH * 65537)
         if data is None:
@@ -769,8 +776,8 @@ class Tiles:
 
     def _first(self, level: str, index: int, width: int, limit: int) -> bytes | None:
         source = source_at(self.path)
-        for each in dict.fromkeys((width, WIDTH)):
-            name = self.prefix + tile_path(level, index, each)
+        for candidate in dict.fromkeys((width, WIDTH)):
+            name = self.prefix + tile_path(level, index, candidate)
             if source.has(name):
                 return read(source, name, limit)
         return None
@@ -778,7 +785,7 @@ class Tiles:
 
 @dataclass(frozen=True)
 class Gap:
-    """Numbers of a stream that the log does not have: those between two."""
+    """Missing sequence numbers in a stream."""
 
     stream: bytes
     last: int
@@ -787,18 +794,20 @@ class Gap:
 
     def __str__(self) -> str:
         name = self.stream.decode("utf-8", "replace")
-        return f"Entry {self.number}: the stream {name} goes from {self.last} to {self.seq}."
+        return f"Entry {self.number}: the stream {name} jumps from event {self.last} to {self.seq}."
 
     def is_explained(self, refused: dict[bytes, list[int]]) -> bool:
-        """Return whether the log says of each of the numbers that what had it was refused."""
-        known = refused.get(self.stream, [])
-        between = bisect_left(known, self.seq) - bisect_right(known, self.last)
+        """Return whether the log records every missing number as a rejected entry."""
+        rejected_numbers = refused.get(self.stream, [])
+        between = bisect_left(rejected_numbers, self.seq) - bisect_right(
+            rejected_numbers, self.last
+        )
         return self.seq > self.last and between == self.seq - self.last - 1
 
 
 @dataclass
 class Part:
-    """What a worker found in some tiles of level 0 and their bundles."""
+    """A worker's results for a range of level-0 tiles and their bundles."""
 
     first: int
     roots: list[bytes | None] = field(default_factory=list)
@@ -814,12 +823,12 @@ class Part:
 
 @dataclass(frozen=True)
 class Wanted:
-    """What a worker looks for besides hashes.
+    """The checks that a worker runs in addition to hashing.
 
     Attributes:
-        entries: the bundles must be there.
-        forms: each entry must be in its canonical form; that takes about four times as long.
-        period: collect the change requests with an event in it, as ``at`` is written; None collects none.
+        entries: Require the entry bundles.
+        forms: Check that each entry is canonical, which takes about four times as long.
+        period: Collect the change requests with an event in this period, if given.
     """
 
     entries: bool
@@ -827,22 +836,22 @@ class Wanted:
     period: tuple[bytes, bytes] | None = None
 
 
-def look_at_part(tiles: Tiles, wanted: Wanted, span: tuple[int, int]) -> Part:
-    """Check some tiles of level 0: each against its bundle, each stream's numbers against a gap."""
-    part = Part(span[0])
+def look_at_part(tiles: Tiles, options: Wanted, span: tuple[int, int]) -> Part:
+    """Check a range of level-0 tiles against their bundles and look for gaps in streams."""
+    result = Part(span[0])
     for index in range(*span):
         try:
-            part.roots.append(_look_at_tile(tiles, index, part, wanted))
+            result.roots.append(_look_at_tile(tiles, index, result, options))
         except Refused as error:
-            part.roots.append(None)
-            part.problems.append(str(error))
-    return part
+            result.roots.append(None)
+            result.problems.append(str(error))
+    return result
 
 
-def _look_at_tile(tiles: Tiles, index: int, part: Part, wanted: Wanted) -> bytes | None:
+def _look_at_tile(tiles: Tiles, index: int, result: Part, options: Wanted) -> bytes | None:
     hashes = tiles.get(0, index)
-    part.tiles += hashes is not None
-    if wanted.entries:
+    result.tiles += hashes is not None
+    if options.entries:
         entries = tiles.bundle(index)
         if entries is None:
             raise Refused(f"The bundle {tile_path('entries', index)} is missing.")
@@ -851,8 +860,8 @@ def _look_at_tile(tiles: Tiles, index: int, part: Part, wanted: Wanted) -> bytes
         if hashes is not None and hashes != computed:
             raise Refused(_first_difference(index, hashes, computed))
         hashes = computed
-        part.entries += len(entries)
-        _follow_streams(index * WIDTH, entries, part, wanted)
+        result.entries += len(entries)
+        _follow_streams(index * WIDTH, entries, result, options)
     if hashes is None or len(hashes) < WIDTH * HASH:
         return None
     return root_of_perfect(hashes)
@@ -860,58 +869,58 @@ def _look_at_tile(tiles: Tiles, index: int, part: Part, wanted: Wanted) -> bytes
 
 def _first_difference(index: int, hashes: bytes, computed: bytes) -> str:
     at = next(n for n in range(WIDTH) if hashes[n * HASH :][:HASH] != computed[n * HASH :][:HASH])
-    return f"Entry {index * WIDTH + at} is not the one whose hash is in {tile_path(0, index)}."
+    return f"Entry {index * WIDTH + at} does not match its hash in {tile_path(0, index)}."
 
 
-def _follow_streams(first: int, entries: list[bytes], part: Part, wanted: Wanted) -> None:
-    """Every stream counts 1, 2, 3 …, in the order of the log."""
-    streams = part.streams
+def _follow_streams(first: int, entries: list[bytes], result: Part, options: Wanted) -> None:
+    """Check that each stream is numbered consecutively in log order."""
+    streams = result.streams
     for number, entry in enumerate(entries, first):
-        found = _tail_of(entry)
-        if found is None or not _HEAD.match(entry):
-            part.problems.append(f"Entry {number} does not begin or end as an entry does.")
+        tail = _tail_of(entry)
+        if tail is None or not _HEAD.match(entry):
+            result.problems.append(f"Entry {number} has an invalid envelope.")
             continue
-        stream, seq = found[2], int(found[3])
-        # A name may be spelled in many ways, and one is canonical.
-        if wanted.forms or b"\\" in stream:
+        stream, seq = tail[2], int(tail[3])
+        # An escaped stream name could be a non-canonical spelling of another name.
+        if options.forms or b"\\" in stream:
             _require_form(number, entry)
-        begins, last = streams.get(stream, (seq, seq - 1))
+        first_seq, last = streams.get(stream, (seq, seq - 1))
         if seq != last + 1:
-            part.gaps.append(Gap(stream, last, seq, number))
-        streams[stream] = (begins, seq)
+            result.gaps.append(Gap(stream, last, seq, number))
+        streams[stream] = (first_seq, seq)
         if stream == _OF_THE_LOG and _REFUSALS in entry:
-            part.refused += _refused_in(entry)
-        if wanted.period and stream.startswith(b"change-request/"):
-            _collect_change(part, wanted.period, number, entry, found)
+            result.refused += _refused_in(entry)
+        if options.period and stream.startswith(b"change-request/"):
+            _collect_change(result, options.period, number, entry, tail)
 
 
 def _collect_change(
-    part: Part, period: tuple[bytes, bytes], number: int, entry: bytes, tail: re.Match[bytes]
+    result: Part, period: tuple[bytes, bytes], number: int, entry: bytes, tail: re.Match[bytes]
 ) -> None:
-    """Note which change requests there are, and which had an event in the period."""
+    """Collect the change requests and note which had an event in the period."""
     since, until = period
     if since <= entry[7:34] < until:
-        part.active.add(tail[2])
-    # By its number, not by what it says it is, which could be spelled so that it is not found.
+        result.active.add(tail[2])
+    # Use the sequence number, because the type could be spelled in a way that evades a search.
     if tail[3] == b"1":
-        part.submitted.append((number, entry))
+        result.submitted.append((number, entry))
 
 
 def _refused_in(entry: bytes) -> list[tuple[bytes, int]]:
-    """Return the numbers of streams that an entry says were refused, if it is one that does."""
+    """Return the streams and sequence numbers of the rejected entries that an entry lists."""
     body = entry_of(entry)["body"]
     data = body.get("data")
     if body.get("type") != "audit.refusals_settled" or not isinstance(data, dict):
         return []
     refused = data.get("refused")
-    # Whoever records past the portal may give it any form: then it explains nothing, and stops nobody.
+    # A forged event can have any structure. Invalid items explain nothing and are ignored.
     return [
-        (each[0].encode(), each[1])
-        for each in (refused if isinstance(refused, list) else [])
-        if isinstance(each, list)
-        and len(each) == 2
-        and isinstance(each[0], str)
-        and type(each[1]) is int
+        (item[0].encode(), item[1])
+        for item in (refused if isinstance(refused, list) else [])
+        if isinstance(item, list)
+        and len(item) == 2
+        and isinstance(item[0], str)
+        and type(item[1]) is int
     ]
 
 
@@ -920,7 +929,7 @@ def _refused_in(entry: bytes) -> list[tuple[bytes, int]]:
 
 
 class Workers:
-    """Several processes where that helps, one where it does not."""
+    """Runs tasks in a process pool, or in this process if a pool is unavailable or not needed."""
 
     def __init__(self, jobs: int) -> None:
         self._jobs = jobs
@@ -928,7 +937,7 @@ class Workers:
         self._ended = False
 
     def map(self, function: Callable[[Any], Any], tasks: Iterable[Any]) -> Iterator[Any]:
-        """Yield the results in the order of the tasks; a few tasks are taken ahead, never all."""
+        """Yield results in task order, reading only a few tasks ahead."""
         if self._jobs > 1 and self._pool is None:
             with suppress(OSError, ImportError, ValueError):
                 self._pool = get_context().Pool(self._jobs)
@@ -948,7 +957,7 @@ class Workers:
             yield task
 
     def close(self) -> None:
-        """End the processes."""
+        """Terminate the worker processes."""
         self._ended = True
         if self._pool is not None:
             self._pool.terminate()
@@ -961,7 +970,7 @@ class Workers:
 
 @dataclass
 class Tree:
-    """A tree that was recomputed from its tiles: what lies under the signed root."""
+    """A tree recomputed from its tiles."""
 
     tiles: Tiles
     root: bytes
@@ -980,22 +989,26 @@ class Tree:
             if width:
                 data = self.tiles.get(level, size >> 8 * (level + 1))
                 if data is None:
-                    raise Absent(f"The tiles do not reach back to size {size}.")
-                nodes += frontier_of(data[at : at + HASH] for at in range(0, width * HASH, HASH))
+                    raise Absent(f"The tiles needed for size {size} are missing.")
+                nodes += frontier_of(
+                    data[offset : offset + HASH] for offset in range(0, width * HASH, HASH)
+                )
         return fold(nodes)
 
 
 def rebuild(
-    report: Report, check: str, workers: Workers, tiles: Tiles, wanted: Wanted, *, whole: bool
+    report: Report, check: str, workers: Workers, tiles: Tiles, options: Wanted, *, whole: bool
 ) -> Tree:
-    """Recompute the root from the tiles; ``whole`` says that no tile of level 0 may be missing."""
+    """Recompute the root from the tiles. If ``whole`` is true, all level-0 tiles are required."""
     step = 64
-    spans = [(at, min(at + step, tiles.count(0))) for at in range(0, tiles.count(0), step)]
+    spans = [
+        (offset, min(offset + step, tiles.count(0))) for offset in range(0, tiles.count(0), step)
+    ]
     tree = Tree(tiles, EMPTY_ROOT, 0, 0, {}, [], set())
     below: list[bytes | None] = []
     gaps: list[Gap] = []
     refused: dict[bytes, set[int]] = defaultdict(set)
-    for part in workers.map(partial(look_at_part, tiles, wanted), spans):
+    for part in workers.map(partial(look_at_part, tiles, options), spans):
         below += part.roots
         tree.tiles_seen += part.tiles
         tree.entries += part.entries
@@ -1015,19 +1028,19 @@ def rebuild(
 
 
 def _judge_gaps(report: Report, check: str, gaps: list[Gap], refused: dict[bytes, set[int]]) -> int:
-    """Say which gaps nothing explains; return how many the log explains."""
-    known = {stream: sorted(numbers) for stream, numbers in refused.items()}
+    """Report unexplained gaps and return the number of explained ones."""
+    rejected_numbers = {stream: sorted(numbers) for stream, numbers in refused.items()}
     explained = []
     for gap in gaps:
-        if gap.is_explained(known):
+        if gap.is_explained(rejected_numbers):
             explained.append(gap)
         else:
             report.wrong(check, str(gap))
     if explained:
         report.limit(
             check,
-            f"Gaps in streams that the log itself explains: {len(explained)}. What had the missing numbers "
-            f"was refused, and looked into (audit.refusals_settled). {explained[0]}",
+            f"Stream gaps that the log explains: {len(explained)}. The missing entries were "
+            f"rejected and reviewed (audit.refusals_settled). {explained[0]}",
         )
     return len(explained)
 
@@ -1061,13 +1074,12 @@ def _hashes_above(tiles: Tiles, level: int, index: int, below: list[bytes | None
     data = tiles.get(level, index)
     if data is None:
         raise Refused(f"The tile {tile_path(level, index)} is missing.")
-    hashes = [data[at : at + HASH] for at in range(0, len(data), HASH)]
+    hashes = [data[offset : offset + HASH] for offset in range(0, len(data), HASH)]
     for number, node in enumerate(hashes, index * WIDTH):
         computed = below[number] if number < len(below) else None
         if computed is not None and computed != node:
             raise Refused(
-                f"{tile_path(level - 1, number)} is not the tile whose hash is in "
-                f"{tile_path(level, index)}."
+                f"{tile_path(level - 1, number)} does not match its hash in {tile_path(level, index)}."
             )
     return hashes
 
@@ -1079,7 +1091,7 @@ def _edge(tiles: Tiles, level: int) -> list[bytes]:
     data = tiles.get(level, tiles.size >> 8 * (level + 1))
     if data is None:
         raise Refused(f"The partial tile of level {level} is missing.")
-    return frontier_of(data[at : at + HASH] for at in range(0, len(data), HASH))
+    return frontier_of(data[offset : offset + HASH] for offset in range(0, len(data), HASH))
 
 
 # ── witness_policy.py ─────────────────────────────────────────────────────────────────────────────
@@ -1088,7 +1100,7 @@ def _edge(tiles: Tiles, level: int) -> list[bytes]:
 
 @dataclass
 class Policy:
-    """A tlog-policy: the keys of logs and witnesses, and who must have cosigned."""
+    """A tlog-policy: the keys of logs and witnesses, and the required quorum."""
 
     logs: list[Key] = field(default_factory=list)
     witnesses: dict[str, Key] = field(default_factory=dict)
@@ -1097,48 +1109,48 @@ class Policy:
 
     @classmethod
     def of(cls, raw: bytes) -> Policy:
-        """Read one."""
-        found = cls()
+        """Parse a policy file."""
+        policy = cls()
         for number, line in enumerate(raw.decode("utf-8", "surrogateescape").split("\n"), 1):
-            words = line.split()
-            if not words or words[0].startswith("#"):
+            tokens = line.split()
+            if not tokens or tokens[0].startswith("#"):
                 continue
             try:
-                found._take(*words)
+                policy._take(*tokens)
             except (KeyError, TypeError, ValueError) as error:
-                raise Refused(f"Line {number} of the policy is none: {line!r:.60}.") from error
-        if not found.quorum:
-            raise Refused("The policy names no quorum.")
-        return found
+                raise Refused(f"Line {number} of the policy is invalid: {line!r:.60}.") from error
+        if not policy.quorum:
+            raise Refused("The policy has no quorum line.")
+        return policy
 
-    def _take(self, verb: str, *rest: str) -> None:
-        if verb == "log" and rest:
+    def _take(self, directive: str, *rest: str) -> None:
+        if directive == "log" and rest:
             self.logs.append(self._another(Key.of(rest[0]), self.logs))
-        elif verb == "witness" and len(rest) > 1:
+        elif directive == "witness" and len(rest) > 1:
             self._new(rest[0])
             self.witnesses[rest[0]] = self._another(Key.of(rest[1]), self.witnesses.values())
-        elif verb == "group" and len(rest) > 2:
+        elif directive == "group" and len(rest) > 2:
             self._new(rest[0])
             self._group(rest[0], rest[1], rest[2:])
-        elif verb == "quorum" and len(rest) == 1 and not self.quorum:
+        elif directive == "quorum" and len(rest) == 1 and not self.quorum:
             if rest[0] != "none" and not self._known(rest[0]):
                 raise ValueError(rest[0])
             self.quorum = rest[0]
         else:
-            raise ValueError(verb)
+            raise ValueError(directive)
 
-    def _group(self, name: str, said: str, members: tuple[str, ...]) -> None:
-        needed = {"any": 1, "all": len(members)}.get(said) or number_of(said)
+    def _group(self, name: str, threshold: str, members: tuple[str, ...]) -> None:
+        needed = {"any": 1, "all": len(members)}.get(threshold) or number_of(threshold)
         taken = [member for _, others in self.groups.values() for member in others]
         if not 1 <= needed <= len(members) or not all(map(self._known, members)):
             raise ValueError(name)
         if len({*taken, *members}) != len(taken) + len(members):
-            raise Refused(f"A member of the policy's group {name:.80} counts twice.")
+            raise Refused(f"A member of the policy's group {name:.80} is listed more than once.")
         self.groups[name] = (needed, members)
 
     @staticmethod
     def _another(key: Key, others: Iterable[Key]) -> Key:
-        """Return the key; one key under two names would count as two."""
+        """Return the key if it is unique. One key under two names would count twice."""
         if any(key.public == other.public for other in others):
             raise Refused(f"The policy lists the key of {key.name:.80} twice.")
         return key
@@ -1151,15 +1163,15 @@ class Policy:
             raise ValueError(name)
 
     def is_met_by(self, keys: Iterable[Key], name: str = "") -> bool:
-        """Return whether cosignatures by these keys make up the quorum."""
-        have, name = list(keys), name or self.quorum
+        """Return whether cosignatures by these keys meet the quorum."""
+        cosigners, name = list(keys), name or self.quorum
         if name == "none":
             return True
         if name in self.witnesses:
-            return self.witnesses[name] in have
-        # A group is defined from names above it, so that this ends.
+            return self.witnesses[name] in cosigners
+        # Groups refer only to earlier names, so the recursion terminates.
         needed, members = self.groups[name]
-        return sum(self.is_met_by(have, member) for member in members) >= needed
+        return sum(self.is_met_by(cosigners, member) for member in members) >= needed
 
 
 # ── checkpoints.py ────────────────────────────────────────────────────────────────────────────────
@@ -1168,10 +1180,10 @@ class Policy:
 
 @dataclass
 class Trust:
-    """What the caller brought along; whatever is missing is taken from what is checked.
+    """Trust roots supplied by the user. Missing ones are taken from the input being verified.
 
     Attributes:
-        forms: look at every entry of a whole log, not only at those of a pack's lists and samples.
+        forms: Check that every entry of a full log is canonical, not only listed and sampled ones.
     """
 
     log_keys: list[Key] = field(default_factory=list)
@@ -1184,29 +1196,31 @@ class Trust:
 def check_checkpoint(
     report: Report, raw: bytes, keys: list[Key], policy: Policy | None, *, pinned: bool
 ) -> Checkpoint:
-    """Check a checkpoint's signatures and, by a policy, its cosignatures."""
+    """Verify a checkpoint's signatures and, given a policy, its cosignatures."""
     note = Note.of(raw)
-    seen = Checkpoint.of_text(note.text)
+    checkpoint = Checkpoint.of_text(note.text)
     witnesses = list(policy.witnesses.values()) if policy else []
     signed = note.signed_by([*keys, *witnesses])
     logs = [key for key, _ in signed if key in keys]
     if not logs:
         names = ", ".join(map(str, keys)) or "none was given"
-        raise Refused(f"The checkpoint is not signed by a key that is trusted here ({names}).")
-    # A cosigner has a name of its own, and its signature says whose checkpoint it is over.
+        raise Refused(f"The checkpoint is not signed by a trusted key ({names}).")
+    # A cosigning key has its own name, and its signature already covers the log's origin.
     for key in logs:
-        if key.type == ED25519 and key.name != seen.origin:
-            raise Refused(f"The checkpoint is of the log {seen.origin}, and signed by {key}.")
-    said = f"{seen.origin} had {seen.size} entries under the root {seen.root.hex()}"
-    report.ok("checkpoint", f"{said}; signed by {', '.join(map(str, logs))}.")
+        if key.type == ED25519 and key.name != checkpoint.origin:
+            raise Refused(
+                f"The checkpoint belongs to the log {checkpoint.origin} but is signed by {key}."
+            )
+    summary = f"{checkpoint.origin} had {checkpoint.size} entries with the root hash {checkpoint.root.hex()}"
+    report.ok("checkpoint", f"{summary}; signed by {', '.join(map(str, logs))}.")
     if not pinned:
         report.limit(
             "checkpoint",
-            "The log's key came with what it signs: compare it with the one that the operator published, "
-            f"or give it as --log-key. It is {logs[0]}.",
+            "The log's key was taken from the input. Compare it with the operator's published "
+            f"key, or pass that key with --log-key. The key is {logs[0]}.",
         )
     _check_witnesses(report, policy, [(key, time) for key, time in signed if key in witnesses])
-    return seen
+    return checkpoint
 
 
 def _check_witnesses(
@@ -1215,44 +1229,49 @@ def _check_witnesses(
     cosigned = [(key, time) for key, time in cosigned if time is not None]
     names = ", ".join(f"{key.name} at {time}" for key, time in cosigned)
     if policy is None or policy.quorum == "none":
-        seen = f" Cosigned by {names}." if names else ""
+        cosigned_text = f" Cosigned by {names}." if names else ""
         report.limit(
             "witnesses",
-            "No policy asks for witnesses, so nothing here shows that others saw the same log, or that it "
-            f"is as old as it says.{seen}",
+            "No policy requires witnesses, so there is no independent proof of the log's "
+            f"contents or age.{cosigned_text}",
         )
     elif policy.is_met_by([key for key, _ in cosigned]):
-        report.ok("witnesses", f"The quorum {policy.quorum} saw this checkpoint: {names}.")
+        report.ok(
+            "witnesses", f"The witness quorum {policy.quorum} cosigned this checkpoint: {names}."
+        )
     else:
         raise Refused(
-            f"The policy asks for the quorum {policy.quorum}; cosigned by {names or 'nobody'}."
+            f"The witness quorum {policy.quorum} is not met. Cosigned by {names or 'no witness'}."
         )
 
 
 def check_earlier(
-    report: Report, raw: bytes, keys: list[Key], now: Checkpoint, tree: Tree, *, whole: bool
+    report: Report, raw: bytes, keys: list[Key], current: Checkpoint, tree: Tree, *, whole: bool
 ) -> None:
-    """Check that the tree continues a checkpoint that the caller kept; a pack is as old as its request."""
+    """Check that the tree extends an earlier checkpoint. A pack may predate that checkpoint."""
     note = Note.of(raw)
-    before = Checkpoint.of_text(note.text)
+    earlier = Checkpoint.of_text(note.text)
     if not note.signed_by(keys):
-        raise Refused("The earlier checkpoint is not signed by a key that is trusted here.")
-    if before.origin != now.origin:
-        raise Refused(f"The earlier checkpoint is of another log, {before.origin}.")
-    if before.size > now.size:
+        raise Refused("The earlier checkpoint is not signed by a trusted key.")
+    if earlier.origin != current.origin:
+        raise Refused(f"The earlier checkpoint belongs to a different log, {earlier.origin}.")
+    if earlier.size > current.size:
         if whole:
-            raise Refused(f"The log shrank: it had {before.size} entries, and now {now.size}.")
+            raise Refused(f"The log shrank from {earlier.size} to {current.size} entries.")
         raise Absent(
-            f"The checkpoint that you kept is newer than the pack: it has {before.size} entries, the pack's "
-            f"{now.size}. Whether the log continues the pack's, a copy of the log shows: verify that "
-            "with the pack's log/checkpoint as --earlier."
+            f"Your checkpoint ({earlier.size} entries) is newer than the pack ({current.size} "
+            "entries). To check consistency, verify a copy of the log and pass the pack's "
+            "log/checkpoint with --earlier."
         )
-    if tree.root_at(before.size) != before.root:
+    if tree.root_at(earlier.size) != earlier.root:
         raise Refused(
-            f"The first {before.size} entries are others than the earlier checkpoint says: "
-            "the log was rewritten, or there are two of it."
+            f"The first {earlier.size} entries do not match the earlier checkpoint. The log was "
+            "rewritten or forked."
         )
-    report.ok("earlier checkpoint", f"This log continues the one of {before.size} entries.")
+    report.ok(
+        "earlier checkpoint",
+        f"The log is consistent with the earlier checkpoint of {earlier.size} entries.",
+    )
 
 
 # ── log.py ────────────────────────────────────────────────────────────────────────────────────────
@@ -1260,77 +1279,86 @@ def check_earlier(
 
 
 def verify_log(report: Report, path: str, trust: Trust, workers: Workers) -> None:
-    """Check a published log: every entry, every tile, the signed root, and what came before."""
+    """Verify a published log's entries, tiles and signed root, and any earlier checkpoint."""
     source = source_at(path)
     keys = trust.log_keys or (trust.policy.logs if trust.policy else [])
     pinned = bool(keys)
     if not keys and source.has("log.vkey"):
         keys = [Key.of(line) for line in read(source, "log.vkey").decode().split("\n") if line]
     if not keys:
-        raise Absent("Give the log's key:  --log-key")
-    seen = check_checkpoint(report, read(source, "checkpoint"), keys, trust.policy, pinned=pinned)
-    tiles = Tiles(path, "", seen.size)
-    wanted = Wanted(entries=True, forms=trust.forms)
-    tree = rebuild(report, "tiles", workers, tiles, wanted, whole=True)
-    if tree.root != seen.root:
-        raise Refused(f"The tiles have the root {tree.root.hex()}, not the one that was signed.")
+        raise Absent("Pass the log's verifier key with --log-key.")
+    checkpoint = check_checkpoint(
+        report, read(source, "checkpoint"), keys, trust.policy, pinned=pinned
+    )
+    tiles = Tiles(path, "", checkpoint.size)
+    options = Wanted(entries=True, forms=trust.forms)
+    tree = rebuild(report, "tiles", workers, tiles, options, whole=True)
+    if tree.root != checkpoint.root:
+        raise Refused(
+            f"The tiles have the root hash {tree.root.hex()}, which is not the signed root."
+        )
     if not report.is_wrong("tiles"):
-        but = " that the log does not explain" if tree.explained else ""
+        exception = ", except for those that the log explains" if tree.explained else ""
         report.ok(
             "tiles",
-            f"{tree.entries} entries in {tree.tiles_seen} tiles lead to the signed root; "
-            f"{len(tree.streams)} streams count up from 1 without a gap{but}.",
+            f"{tree.entries} entries in {tree.tiles_seen} tiles match the signed root; "
+            f"{len(tree.streams)} streams are numbered from 1 without gaps{exception}.",
         )
         say_of_forms(report, forms=trust.forms)
     if trust.earlier is None:
         report.limit(
             "earlier checkpoint",
-            "Without a checkpoint from before (--earlier) nothing shows that the log was not rewritten.",
+            "Pass an earlier checkpoint with --earlier to verify that the log was not rewritten.",
         )
         return
     with Check(report, "earlier checkpoint"):
-        check_earlier(report, trust.earlier, keys, seen, tree, whole=True)
+        check_earlier(report, trust.earlier, keys, checkpoint, tree, whole=True)
 
 
 def say_of_forms(report: Report, *, forms: bool) -> None:
-    """Say whether each entry of the log was found in its canonical form."""
+    """Report whether the entries were checked for canonical form."""
     if forms:
-        report.ok("entries", "Each entry is in its one canonical form (RFC 8785).")
+        report.ok("entries", "Every entry is canonical JSON (RFC 8785).")
     else:
         report.limit(
             "entries",
-            "That every entry of the log is in its one canonical form, which all readers read alike, was "
-            "not looked at: --forms does, and takes about four times as long.",
+            "The log's entries were not all checked for canonical form. Pass --forms to check "
+            "them, which takes about four times as long.",
         )
 
 
 def verify_proof(report: Report, path: str, entry: str | None, trust: Trust) -> None:
-    """Check one proof with its entry."""
+    """Verify an inclusion proof and its entry."""
     if entry is None:
-        raise Absent("Give the entry's bytes:  --entry EVENT.json")
+        raise Absent("Pass the entry file with --entry EVENT.json.")
     keys = trust.log_keys or (trust.policy.logs if trust.policy else [])
     if not keys:
-        raise Absent("Give the log's key:  --log-key")
+        raise Absent("Pass the log's verifier key with --log-key.")
     index, nodes, raw = proof_of(_small_file(path))
-    seen = check_checkpoint(report, raw, keys, trust.policy, pinned=True)
+    checkpoint = check_checkpoint(report, raw, keys, trust.policy, pinned=True)
     data = _small_file(entry)
-    if root_of_inclusion(index, seen.size, leaf_hash(data), nodes) != seen.root:
-        raise Refused(f"{entry} is not entry {index} of this log: the proof leads to another root.")
-    report.ok("proof", f"The {len(data)} bytes are entry {index} of {seen.origin}.")
-    found = entry_of(data)
-    report.ok("entry", f"It says: {found['body'].get('type')} in {found['s']} at {found['at']}.")
+    if root_of_inclusion(index, checkpoint.size, leaf_hash(data), nodes) != checkpoint.root:
+        raise Refused(
+            f"{entry} is not entry {index} of this log. The proof does not match the root hash."
+        )
+    report.ok("proof", f"The {len(data)} bytes are entry {index} of {checkpoint.origin}.")
+    parsed = entry_of(data)
+    report.ok(
+        "entry",
+        f"The entry records {parsed['body'].get('type')} in {parsed['s']} at {parsed['at']}.",
+    )
 
 
 def proof_of(raw: bytes) -> tuple[int, list[bytes], bytes]:
     """Return the index, the path and the checkpoint of a ``.tlog-proof``."""
-    head, gap, checkpoint = raw.partition(b"\n\n")
+    head, separator, checkpoint = raw.partition(b"\n\n")
     lines = head.decode("ascii", "replace").split("\n")
-    if not gap or lines.pop(0) != "c2sp.org/tlog-proof@v1":
-        raise Refused("It is no proof: c2sp.org/tlog-proof@v1 is not its first line.")
+    if not separator or lines.pop(0) != "c2sp.org/tlog-proof@v1":
+        raise Refused("The file is not a proof. Its first line must be c2sp.org/tlog-proof@v1.")
     if lines and lines[0].startswith("extra "):
         lines.pop(0)
     if not lines or not lines[0].startswith("index ") or len(lines) > 64:
-        raise Refused("The proof says no index, or has a longer path than any tree.")
+        raise Refused("The proof has no index, or its path is too long.")
     index = number_of(lines.pop(0)[len("index ") :])
     return index, [of_base64(line) for line in lines], checkpoint
 
@@ -1451,9 +1479,11 @@ ROWS: dict[Any, tuple[str, dict[str, str]]] = {
         },
     ),
 }
-"""By the type of the entry that tells of a row: the list, and where in the entry each column stands. ``@`` is
-beside its body, ``#`` the number of, ``=`` always the same, ``?`` only where it is there; two names are two
-cells with a blank between."""
+"""Maps an event type to its population file and each column's path in the entry.
+
+Prefixes: ``@`` is an envelope field, ``#`` a list's length, ``=`` a constant and ``?`` optional. A
+key with two names stands for two cells joined by a space.
+"""
 
 ROW_OF_FAILURE = {
     "at": "@at",
@@ -1465,66 +1495,66 @@ ROW_OF_FAILURE = {
     "number": "@seq",
     "why": "data.why",
 }
-"""Of what failed or was denied, whatever it was."""
+"""The columns for failed or denied events of any type."""
 
 COLUMNS = {
     "failed_or_denied": tuple(ROW_OF_FAILURE),
     **{name: tuple(columns) for name, columns in ROWS.values()},
 }
-"""By list: the columns that follow from the entry that tells of a row; ``leaf_index`` does too."""
+"""The columns of each population file that derive from an entry, in addition to ``leaf_index``."""
 
 _APART = "\x1f"
 _ANY = "\x00"
-"""For what a list cannot be compared with: whoever records past the portal gives an entry any shape."""
+"""Matches any cell. Used when an entry has an unexpected structure."""
 _BAD = frozenset({"failure", "denied", "error"})
 
 
 def rows_of_entry(index: int, leaf: bytes, entry: dict[str, Any]) -> Iterator[tuple[str, str, str]]:
-    """Yield each list that may have a row about the entry, the row's key, and what the entry says of it."""
+    """Yield the population file, row key and expected cells of each row that an entry implies."""
     body = entry["body"]
-    beside = {"at": entry["at"], "s": entry["s"], "seq": entry["seq"], "leaf": leaf.hex()}
-    name, places = ROWS.get(body.get("type"), ("", {}))
+    envelope = {"at": entry["at"], "s": entry["s"], "seq": entry["seq"], "leaf": leaf.hex()}
+    name, paths = ROWS.get(body.get("type"), ("", {}))
     if name:
-        key = _cell(beside, body, "data.membership") if name == "memberships" else entry["id"]
-        yield name, key, _cells(index, beside, body, places)
+        key = _cell(envelope, body, "data.membership") if name == "memberships" else entry["id"]
+        yield name, key, _cells(index, envelope, body, paths)
     if body.get("outcome") in _BAD:
-        yield "failed_or_denied", entry["id"], _cells(index, beside, body, ROW_OF_FAILURE)
+        yield "failed_or_denied", entry["id"], _cells(index, envelope, body, ROW_OF_FAILURE)
 
 
-def _cells(index: int, beside: dict[str, Any], body: Any, places: dict[str, str]) -> str:
-    return _APART.join([str(index), *(_cell(beside, body, place) for place in places.values())])
+def _cells(index: int, envelope: dict[str, Any], body: Any, paths: dict[str, str]) -> str:
+    return _APART.join([str(index), *(_cell(envelope, body, path) for path in paths.values())])
 
 
-def _cell(beside: dict[str, Any], body: Any, place: str) -> str:
-    """Return what stands there, as a list writes it."""
-    if place[0] == "=":
-        return place[1:]
-    if place[0] == "@":
-        return str(beside[place[1:]])
+def _cell(envelope: dict[str, Any], body: Any, path: str) -> str:
+    """Return the value at a path, formatted as a CSV cell."""
+    if path[0] == "=":
+        return path[1:]
+    if path[0] == "@":
+        return str(envelope[path[1:]])
     value = body
-    for member in place.lstrip("#?").split("."):
+    for key in path.lstrip("#?").split("."):
         if not isinstance(value, dict):
             return _ANY
-        value = value.get(member)
+        value = value.get(key)
     if isinstance(value, list):
-        return str(len(value)) if place[0] == "#" else " ".join(map(str, value))
+        return str(len(value)) if path[0] == "#" else " ".join(map(str, value))
     if value is None:
-        return _ANY if place[0] == "?" else ""
+        return _ANY if path[0] == "?" else ""
     return str(value) if type(value) in (str, int) else _ANY
 
 
 _CLOCKS = timedelta(minutes=5)
-"""A row's time is that of the portal's clock, its entry's that of the database."""
+"""Rows use the application's clock, while entries use the database's."""
 
 
-def is_same(column: str, cell: str, said: str) -> bool:
-    """Return whether a list says what the entry says."""
-    if said in (cell, _ANY):
+def is_same(column: str, cell: str, expected: str) -> bool:
+    """Return whether a cell matches the expected value."""
+    if expected in (cell, _ANY):
         return True
-    if not column.endswith("_at") or not cell or not said:
+    if not column.endswith("_at") or not cell or not expected:
         return False
     with suppress(ValueError):
-        return abs(_time_of(cell) - _time_of(said)) <= _CLOCKS
+        return abs(_time_of(cell) - _time_of(expected)) <= _CLOCKS
     return False
 
 
@@ -1533,13 +1563,13 @@ def _time_of(text: str) -> datetime:
 
 
 def rows_of(source: Source, name: str) -> Iterator[dict[str, str]]:
-    """Yield the rows of a CSV file (RFC 4180), without the guard before what looks like a formula."""
+    """Yield the rows of a CSV file (RFC 4180), removing the formula injection guard."""
     stream = io.BufferedReader(source.open(name))
     with io.TextIOWrapper(stream, encoding="utf-8", newline="") as text:
         rows = csv.reader(text, strict=True)
         header = next(rows, None)
         if not header or len(set(header)) != len(header):
-            raise Refused(f"{name} has no header, or names a column twice.")
+            raise Refused(f"{name} has no header or has a duplicate column.")
         for row in rows:
             if len(row) != len(header):
                 raise Refused(f"{name} has a row of {len(row)} cells, not {len(header)}.")
@@ -1562,19 +1592,19 @@ RULES = {
     "separation of duties": "Nobody signed a change that they asked for, or a release that they sealed",
     "emergency changes": "Emergency changes were reviewed afterwards",
 }
-"""What must hold of every change, as the portal's own controls say it (assurance/rules)."""
+"""The rules for every change request, matching Gatehouse's built-in controls."""
 
 OPEN = frozenset(
     {"submitted", "checking", "blocked", "awaiting_approval", "approved", "scheduled", "queued"}
 )
-"""States of a change that has not begun."""
+"""States of a change request before deployment starts."""
 OVER = frozenset(
     {
         *("deployed", "failed", "errored", "aborted_by_freeze", "rolled_back"),
         *("rejected", "expired", "withdrawn", "superseded"),
     }
 )
-"""States of a change whose signatures and deployments are what they will always be."""
+"""States in which a change request's approvals and deployments are final."""
 
 
 # ── events.py ─────────────────────────────────────────────────────────────────────────────────────
@@ -1605,12 +1635,12 @@ _READ_WHOLE = frozenset(
         "releases.submitted",
     }
 )
-"""Events from which the story of a change is told anew."""
+"""The event types needed to replay a change request's history."""
 
 
 @dataclass(frozen=True)
 class Event:
-    """What is taken from an entry. ``body`` is kept only where the story of a change needs it."""
+    """The relevant parts of an entry. ``body`` is set only for events that are replayed."""
 
     index: int
     leaf: bytes
@@ -1622,13 +1652,13 @@ class Event:
     body: dict[str, Any] | None
     step: tuple[Any, Any]
     rows: tuple[tuple[str, str, str], ...] = ()
-    """What it says of the rows that name it, by their list (``rows_of_entry``)."""
+    """The CSV rows that the entry implies, by population file."""
     flaw: str = ""
-    """Why it is not the entry that was recorded. What it says counts for nothing then."""
+    """Why the entry differs from the recorded one. If set, its contents are ignored."""
 
     @classmethod
     def of_flawed(cls, line: bytes, flaw: str) -> Event:
-        """Return the place of an entry that was edited, so that nothing else is blamed for it."""
+        """Return a placeholder for a modified entry, so that it causes no follow-up errors."""
         at = line.rfind(b',"index":')
         end = _LINE_END.fullmatch(line, at) if at > 0 else None
         tail = _TAIL.search(line, 0, at) if end else None
@@ -1641,20 +1671,20 @@ class Event:
 
     @classmethod
     def of_line(cls, line: bytes) -> Event:
-        """Read a line of an events.jsonl: ``{"entry":…,"index":…,"leaf_hash":…}``."""
+        """Parse a line of events.jsonl: ``{"entry":…,"index":…,"leaf_hash":…}``."""
         at = line.rfind(b',"index":')
         end = _LINE_END.fullmatch(line, at) if at > 0 else None
         if end is None or not line.startswith(b'{"entry":'):
-            raise Refused(f"A line of the events is none: {line[:60]!r}…")
+            raise Refused(f"Invalid line in events.jsonl: {line[:60]!r}…")
         raw = line[9:at]
         leaf = leaf_hash(raw)
         if leaf.hex().encode() != end[2]:
-            raise Refused(f"The entry with the index {end[1].decode()} has another leaf hash.")
+            raise Refused(f"Entry {end[1].decode()} does not match its leaf hash.")
         return cls.of_entry(int(end[1]), leaf, entry_of(raw))
 
     @classmethod
     def of_entry(cls, index: int, leaf: bytes, entry: dict[str, Any]) -> Event:
-        """Take from an entry what is needed."""
+        """Extract the relevant parts of an entry."""
         body, data = entry["body"], entry["body"].get("data") or {}
         kind = body.get("type")
         return cls(
@@ -1672,7 +1702,7 @@ class Event:
 
 
 def events_of_block(block: bytes) -> list[Event] | str:
-    """Return the events of some lines, or what is wrong with one that has not even a place."""
+    """Parse a block of lines. Return an error message if a line's index is unreadable."""
     try:
         return [_event_of(line) for line in block.split(b"\n") if line]
     except Refused as error:
@@ -1685,39 +1715,39 @@ def _event_of(line: bytes) -> Event:
     except Refused as error:
         return Event.of_flawed(line, str(error))
     except (AttributeError, TypeError, KeyError, RecursionError) as error:
-        return Event.of_flawed(line, f"An entry has not the shape of an entry: {error!r:.120}.")
+        return Event.of_flawed(line, f"An entry has an invalid structure: {error!r:.120}.")
 
 
 def blocks_of(stream: IO[bytes]) -> Iterator[bytes]:
-    """Yield a file's lines, many at a time."""
+    """Yield a file in blocks of complete lines."""
     rest = b""
     while True:
         data = stream.read(1 << 20)
         if not data:
             break
-        whole, gap, rest = (rest + data).rpartition(b"\n")
-        if gap:
-            yield whole
+        block, separator, rest = (rest + data).rpartition(b"\n")
+        if separator:
+            yield block
         elif len(rest) > 1 << 21:
-            raise Refused("A line is longer than any entry.")
+            raise Refused("A line exceeds the maximum entry size.")
     if rest:
-        raise Refused("The last line is cut short.")
+        raise Refused("The last line is truncated.")
 
 
 # ── history.py ────────────────────────────────────────────────────────────────────────────────────
 # Replaying the history of each change request from its audit events.
 
 _REQUIRED = re.compile(r"([0-9]+) of [a-z0-9]")
-"""Of "1 of engineering, 2 of security"."""
+"""Matches the counts in "1 of engineering, 2 of security"."""
 
 
-def _yes(holds: object) -> str:
-    return "Y" if holds else "N"
+def _yes(condition: object) -> str:
+    return "Y" if condition else "N"
 
 
 @dataclass
 class Change:
-    """What the entries say about one change request."""
+    """A change request as reconstructed from its entries."""
 
     number: int
     index: int
@@ -1735,7 +1765,7 @@ class Change:
     began_at: str = ""
     deployed_at: str = ""
     approvals: dict[Any, tuple[Any, Any, str]] = field(default_factory=dict)
-    """Those that stand: by whom, on which statement, when."""
+    """The valid approvals as (approver, approval statement, time)."""
     signed: dict[Any, tuple[str, str]] = field(default_factory=dict)
     counted: set[Any] = field(default_factory=set)
     deployments: dict[Any, bool] = field(default_factory=dict)
@@ -1743,30 +1773,30 @@ class Change:
 
     @property
     def requester(self) -> Any:
-        """The pseudonym of who asked."""
+        """The requester's pseudonym."""
         return self.body["actor"]["id"]
 
     @property
     def is_over(self) -> bool:
-        """Whether nobody signs it or carries it out any more; it may still be rolled back or reviewed."""
+        """Whether approvals and deployments are final. A rollback or review may still follow."""
         return self.state in OVER and self.deployments.keys() <= self.endings.keys()
 
     @property
     def data(self) -> dict[str, Any]:
-        """What was asked for."""
-        found: dict[str, Any] = self.body.get("data") or {}
-        return found
+        """The data of the submission event."""
+        data: dict[str, Any] = self.body.get("data") or {}
+        return data
 
     def is_void(self, approval: str) -> bool:
-        """Return whether a yes was taken back, by its number as a list has it."""
-        said_yes = {
+        """Return whether an approval, identified by its ID in the CSV file, was invalidated."""
+        approved = {
             str(key) for key, (_, decision) in self.signed.items() if decision == "approved"
         }
-        return approval in said_yes and approval not in map(str, self.approvals)
+        return approval in approved and approval not in map(str, self.approvals)
 
 
 class Story:
-    """Takes events in the order of the log and says what must not have happened."""
+    """Replays events in log order and reports rule violations."""
 
     def __init__(self, report: Report) -> None:
         self._report = report
@@ -1802,26 +1832,26 @@ class Story:
         }
 
     def tell(self, event: Event) -> None:
-        """Take the next event."""
+        """Process the next event."""
         self._count(event)
         if event.flaw:
             self.flawed.add(event.stream)
         if event.stream in self.flawed:
-            return  # a story with a hole would blame what is whole
+            return  # an incomplete history would cause false errors
         change = self._change_of(event)
         if change is not None:
             self._step(change, event)
-        then = self._then.get(event.type)
-        if then is None or event.body is None:
+        handler = self._then.get(event.type)
+        if handler is None or event.body is None:
             return
         try:
-            then(change, event, event.body, event.body.get("data") or {})
+            handler(change, event, event.body, event.body.get("data") or {})
         except (AttributeError, LookupError, TypeError) as error:
-            # Whoever records past the portal may give it any shape, and keeps nobody from telling the rest.
+            # An event inserted directly into the database can have any structure and must not stop
+            # the replay.
             self._wrong(
                 "events",
-                f"Entry {event.index} ({event.type}) has another shape than the portal gives it: "
-                f"{error!r:.80}.",
+                f"Entry {event.index} ({event.type}) has an unexpected structure: {error!r:.80}.",
             )
 
     def _count(self, event: Event) -> None:
@@ -1829,9 +1859,9 @@ class Story:
         if last is None and event.seq != 1:
             self.cut.add(event.stream)
             if event.stream.startswith("change-request/"):
-                self._wrong("streams", f"{event.stream} begins with its event {event.seq}, not 1.")
+                self._wrong("streams", f"{event.stream} starts at event {event.seq} instead of 1.")
         elif last is not None and event.seq != last + 1:
-            self._wrong("streams", f"{event.stream} goes from {last} to {event.seq}.")
+            self._wrong("streams", f"{event.stream} jumps from event {last} to {event.seq}.")
         self.streams[event.stream] = event.seq
 
     def _change_of(self, event: Event) -> Change | None:
@@ -1861,12 +1891,14 @@ class Story:
             return
         if change.state is not None and before != change.state:
             self._wrong(
-                "life cycle", f"CR-{change.number} was {change.state}, and then left {before}."
+                "life cycle",
+                f"CR-{change.number} was in state {change.state}, but its next transition starts "
+                f"from {before}.",
             )
         change.state = after
 
-    def _wrong(self, check: str, sentence: str) -> None:
-        self._report.wrong(check, sentence)
+    def _wrong(self, check: str, message: str) -> None:
+        self._report.wrong(check, message)
 
     def _registered(self, _c: Any, _e: Event, body: dict[str, Any], data: dict[str, Any]) -> None:
         if data.get("kind") == "model":
@@ -1883,7 +1915,7 @@ class Story:
         actor = body["actor"]["id"]
         decision = e.type.rpartition(".")[2]
         change.signed[data.get("approval")] = (actor, decision)
-        # Whoever rejects takes back what they approved before.
+        # A new decision replaces the approver's earlier approval.
         for approval, (signer, *_) in list(change.approvals.items()):
             if signer == actor:
                 del change.approvals[approval]
@@ -1898,7 +1930,9 @@ class Story:
     def _checking(self, change: Change | None, _e: Event, _b: Any, data: dict[str, Any]) -> None:
         if change is not None:
             change.granted, change.required = False, None
-            change.statement = data.get("statement_digest")  # older entries do not name the new one
+            change.statement = data.get(
+                "statement_digest"
+            )  # older entries do not include the new digest
 
     def _asked(self, change: Change | None, _e: Event, _b: Any, data: dict[str, Any]) -> None:
         if change is not None:
@@ -1920,14 +1954,16 @@ class Story:
         self._places[body["object"]["label"]]["tier"] = data["tier"]
 
     def _place_changed(self, _c: Any, _e: Event, body: dict[str, Any], data: Any) -> None:
-        place = body["object"]["label"]
+        environment = body["object"]["label"]
         if "name" in data["changed"]:
-            project = place.rpartition("/")[0]
-            self._places[place] = self._places.pop(f"{project}/{data['changed']['name'][0]}", {})
+            project = environment.rpartition("/")[0]
+            self._places[environment] = self._places.pop(
+                f"{project}/{data['changed']['name'][0]}", {}
+            )
             for former in data.get("former_names", ()):
-                self._places[f"{project}/{former}"] = self._places[place]
+                self._places[f"{project}/{former}"] = self._places[environment]
         if "tier" in data["changed"]:
-            self._places[place]["tier"] = data["changed"]["tier"][1]
+            self._places[environment]["tier"] = data["changed"]["tier"][1]
 
     def _activated(self, _c: Any, _e: Event, body: dict[str, Any], data: Any) -> None:
         policies = self._places[body["object"]["label"]].setdefault("policies", set())
@@ -1938,14 +1974,14 @@ class Story:
             return
         change.granted, change.met_at = True, event.at
         change.counted = set()
-        for each in data.get("counted") or []:
-            approval = each.get("approval")
+        for item in data.get("counted") or []:
+            approval = item.get("approval")
             actor, statement, _ = change.approvals.get(approval, (None, None, ""))
             if actor is None or statement != data.get("statement_digest"):
                 self._wrong(
                     "approvals",
-                    f"CR-{change.number} counted the approval {approval}, which does not stand "
-                    "in the entries before it, or is of another statement.",
+                    f"CR-{change.number} counted approval {approval}, which was not valid at that "
+                    "point or covers a different approval statement.",
                 )
                 continue
             change.counted.add(actor)
@@ -1956,11 +1992,15 @@ class Story:
         if label not in self._sealers:
             self._unsealed += 1
         models = {self._models.get(digest) for digest in self._contents.get(label, [])}
-        for what, who in (("asked for", {change.requester}), ("sealed", {self._sealers.get(label)}),
-                          ("registered a model in", models)):  # fmt: skip
-            if actor in who:
+        for action, actors in (
+            ("requested", {change.requester}),
+            ("created the release of", {self._sealers.get(label)}),
+            ("registered a model in", models),
+        ):
+            if actor in actors:
                 self._wrong(
-                    "separation of duties", f"{actor} {what} CR-{change.number} and signed it."
+                    "separation of duties",
+                    f"{actor} {action} CR-{change.number} and also approved it.",
                 )
 
     def _started(self, change: Change | None, _e: Event, body: dict[str, Any], _d: Any) -> None:
@@ -1978,32 +2018,34 @@ class Story:
             change.reviewed = True
 
     def cells_of(self, change: Change) -> dict[str, Any]:
-        """Return what the entries say of a change's row; None where they say nothing."""
+        """Return the expected CSV values for a change request, with None for unknown values."""
         label = f"{change.body.get('project')} {change.data.get('release')}"
-        place = self._places.get(
+        environment = self._places.get(
             f"{change.body.get('project')}/{change.data.get('environment')}", {}
         )
-        sealer = self._sealers.get(label)
-        people = {who for who, *_ in change.approvals.values()}
+        creator = self._sealers.get(label)
+        approvers = {approver for approver, *_ in change.approvals.values()}
         times = [at for *_, at in change.approvals.values()]
         begun = change.deployments.values()
         return {
             "project": change.body.get("project"),
             "environment": change.data.get("environment"),
-            "tier": place.get("tier"),
+            "tier": environment.get("tier"),
             "kind": change.data.get("kind"),
             "release": change.data.get("release"),
             "content_digest": change.data.get("content_digest"),
             "requested_by": change.requester,
             "requested_at": change.at,
-            "sealed_by": sealer,
+            "sealed_by": creator,
             "state": change.state,
             "statement_digest": change.statement,
             "approvals_required": change.required,
             "approvals_given": len(change.approvals),
-            "approved_by": " ".join(sorted(map(str, people))),
-            "approver_is_requester": _yes(change.requester in people) if people else "",
-            "approver_is_sealer": (_yes(sealer in people) if people else "") if sealer else None,
+            "approved_by": " ".join(sorted(map(str, approvers))),
+            "approver_is_requester": _yes(change.requester in approvers) if approvers else "",
+            "approver_is_sealer": (_yes(creator in approvers) if approvers else "")
+            if creator
+            else None,
             "first_approved_at": min(times, default=""),
             "last_approved_at": max(times, default=""),
             "rules_met_at": change.met_at,
@@ -2015,41 +2057,48 @@ class Story:
         }
 
     def is_in(self, change: Change, scope: dict[str, Any]) -> bool:
-        """Return whether the scope of a pack takes it in, under any name that its environment had."""
-        project, wanted = change.body.get("project"), scope.get("change_requests")
-        asked, then = scope.get("environment"), change.data.get("environment")
-        is_same = self._places[f"{project}/{asked}"] is self._places[f"{project}/{then}"]
+        """Return whether a change request is in the pack's scope, allowing for renamed environments."""
+        project, numbers = change.body.get("project"), scope.get("change_requests")
+        scope_environment, change_environment = (
+            scope.get("environment"),
+            change.data.get("environment"),
+        )
+        is_same = (
+            self._places[f"{project}/{scope_environment}"]
+            is self._places[f"{project}/{change_environment}"]
+        )
         return (
             scope.get("project") in (None, project)
-            and (asked is None or is_same)
-            and (wanted is None or change.number in wanted)
+            and (scope_environment is None or is_same)
+            and (numbers is None or change.number in numbers)
         )
 
     def policies_of(self, change: Change) -> set[tuple[Any, Any]]:
-        """Return each policy that was ever in force where the change went, with its digest."""
-        place = f"{change.body.get('project')}/{change.data.get('environment')}"
-        found: set[tuple[Any, Any]] = self._places.get(place, {}).get("policies", set())
-        return found
+        """Return every policy ever active in the change's environment, with its digest."""
+        environment = f"{change.body.get('project')}/{change.data.get('environment')}"
+        policies: set[tuple[Any, Any]] = self._places.get(environment, {}).get("policies", set())
+        return policies
 
     def conclude(self) -> None:
-        """Say what held."""
+        """Report the checks that passed."""
         report = self._report
         approved = sum(1 for change in self.changes.values() if change.counted)
         deployed = sum(1 for change in self.changes.values() if change.deployments)
         if not report.is_wrong("streams"):
-            report.ok("streams", f"{len(self.streams)} streams count up without a gap.")
+            report.ok("streams", f"{len(self.streams)} streams are numbered without gaps.")
         if not report.is_wrong("life cycle"):
-            report.ok("life cycle", "Every change left the state that it had entered.")
+            report.ok("life cycle", "All state transitions of change requests are consistent.")
         if not (report.is_wrong("separation of duties") or report.is_wrong("approvals")):
             report.ok(
                 "separation of duties",
-                f"{RULES['separation of duties']}: of {len(self.changes)} changes, {approved} counted "
-                "signatures; every one stood, and none was by who registered a model in it either.",
+                f"{RULES['separation of duties']}: {approved} of {len(self.changes)} changes "
+                "counted approvals. All were valid, and no approver registered a model in the "
+                "release.",
             )
         if not report.is_wrong("approval before deployment"):
             report.ok(
                 "approval before deployment",
-                f"{RULES['approval before deployment']}: {deployed} changes, in the order of the log.",
+                f"{RULES['approval before deployment']}: {deployed} changes, checked in log order.",
             )
         self._conclude_limits()
 
@@ -2060,29 +2109,31 @@ class Story:
             for change in self.changes.values()
             if change.deployments and change.data.get("kind") == EMERGENCY
         ]
-        owed = [f"CR-{change.number}" for change in emergencies if not change.reviewed]
-        if owed:
+        unreviewed = [f"CR-{change.number}" for change in emergencies if not change.reviewed]
+        if unreviewed:
             report.limit(
                 "emergency changes",
-                f"The entries tell of no review afterwards of {len(owed)} of {len(emergencies)}: "
-                f"{', '.join(owed[:20])}.",
+                f"{len(unreviewed)} of {len(emergencies)} emergency changes have no recorded "
+                f"review: {', '.join(unreviewed[:20])}.",
             )
         elif emergencies:
             report.ok("emergency changes", f"{RULES['emergency changes']}: {len(emergencies)}.")
         if self._unsealed:
             report.limit(
                 "separation of duties",
-                f"For {self._unsealed} signatures the event that sealed the release is not in the pack.",
+                f"For {self._unsealed} approvals, the event that created the release is not in the pack.",
             )
         if self.cut:
             report.limit(
                 "streams",
-                f"{len(self.cut)} streams begin before the period; what was earlier is not here.",
+                f"{len(self.cut)} streams start before the pack's period. Their earlier events "
+                "are not included.",
             )
         report.limit(
             "separation of duties",
-            "The authors of commits are personal data and not in the entries: that no author signed is the "
-            "portal's word. So is that each pseudonym is the person who is named.",
+            "Commit authors are personal data and are not in the entries, so this tool cannot "
+            "verify that no author approved a change. It also cannot verify which user each "
+            "pseudonym belongs to.",
         )
 
 
@@ -2095,61 +2146,61 @@ _BEGIN, _END = b"-----BEGIN SSH SIGNATURE-----", b"-----END SSH SIGNATURE-----"
 def verify_sshsig(
     armored: bytes, signers: bytes, stream: IO[bytes], namespace: str
 ) -> tuple[str, bytes]:
-    """Check what ``ssh-keygen -Y sign`` writes; return the principal and the public key blob."""
+    """Verify an ``ssh-keygen -Y sign`` signature and return the principal and public key blob."""
     lines = armored.strip().split(b"\n")
     if len(lines) < 3 or lines[0].strip() != _BEGIN or lines[-1].strip() != _END:
-        raise Refused("It is no OpenSSH signature.")
+        raise Refused("The file is not an OpenSSH signature.")
     blob = of_base64(b"".join(line.strip() for line in lines[1:-1]).decode("ascii", "replace"))
     if blob[:10] != b"SSHSIG\x00\x00\x00\x01":
-        raise Refused("It is an OpenSSH signature of another version.")
+        raise Refused("The OpenSSH signature has an unsupported version.")
     key, signed_for, reserved, algorithm, signature = _strings(blob[10:], 5)
     if signed_for != namespace.encode() or algorithm not in {b"sha256", b"sha512"}:
-        raise Refused(f"It was signed for {signed_for!r:.60}, not for {namespace}.")
+        raise Refused(f"The signature is for the namespace {signed_for!r:.60}, not {namespace}.")
     kind, raw = _strings(signature, 2)
     key_kind, public = _strings(key, 2)
     if kind != b"ssh-ed25519" or key_kind != b"ssh-ed25519" or len(public) != 32:
-        raise Refused("It is not made with an Ed25519 key.")
-    who = _allowed(signers, key, namespace)
+        raise Refused("The signature was not made with an Ed25519 key.")
+    principal = _allowed(signers, key, namespace)
     digest = hashlib.new(algorithm.decode())
     for chunk in iter(partial(stream.read, 1 << 20), b""):
         digest.update(chunk)
     parts = (signed_for, reserved, algorithm, digest.digest())
     message = b"SSHSIG" + b"".join(struct.pack(">I", len(part)) + part for part in parts)
-    _verify_signature(Key(who, ED25519, public), raw, message)
-    return who, key
+    _verify_signature(Key(principal, ED25519, public), raw, message)
+    return principal, key
 
 
 def _strings(data: bytes, number: int) -> list[bytes]:
-    found, at = [], 0
+    strings, offset = [], 0
     for _ in range(number):
-        if at + 4 > len(data):
-            raise Refused("The signature is cut short.")
-        length = int.from_bytes(data[at : at + 4], "big")
-        found.append(data[at + 4 : at + 4 + length])
-        at += 4 + length
-    if at != len(data):
-        raise Refused("The signature has another length than it says.")
-    return found
+        if offset + 4 > len(data):
+            raise Refused("The signature is truncated.")
+        length = int.from_bytes(data[offset : offset + 4], "big")
+        strings.append(data[offset + 4 : offset + 4 + length])
+        offset += 4 + length
+    if offset != len(data):
+        raise Refused("The signature has an invalid length.")
+    return strings
 
 
 def _allowed(signers: bytes, key: bytes, namespace: str) -> str:
     """Return the principal of the key in an allowed_signers file (ssh-keygen(1), ALLOWED SIGNERS)."""
-    wanted = base64.b64encode(key)
-    refused = "The key that signed it is not among the allowed signers."
+    encoded_key = base64.b64encode(key)
+    error_message = "The signing key is not one of the allowed signers."
     for line in signers.splitlines():
-        words = line.strip().split()
-        if len(words) < 3 or words[0].startswith(b"#") or wanted not in words[2:]:
+        tokens = line.strip().split()
+        if len(tokens) < 3 or tokens[0].startswith(b"#") or encoded_key not in tokens[2:]:
             continue
-        options = b" ".join(words[1 : words.index(wanted) - 1]).decode("utf-8", "replace")
+        options = b" ".join(tokens[1 : tokens.index(encoded_key) - 1]).decode("utf-8", "replace")
         limits = re.fullmatch(r'namespaces="([^"*?!]*)"|', options, re.IGNORECASE)
         if limits is None:
             raise Absent(
-                f"The allowed signer has options that ssh-keygen understands: {options:.80}."
+                f"The allowed signer has options that only ssh-keygen supports: {options:.80}."
             )
         if limits[1] is None or namespace in limits[1].split(","):
-            return words[0].decode("utf-8", "replace")
-        refused = f"The allowed signer may sign for {limits[1]:.80}, not for {namespace}."
-    raise Refused(refused)
+            return tokens[0].decode("utf-8", "replace")
+        error_message = f"The allowed signer may sign for {limits[1]:.80}, not for {namespace}."
+    raise Refused(error_message)
 
 
 # ── pack_files.py ─────────────────────────────────────────────────────────────────────────────────
@@ -2188,30 +2239,30 @@ class PackFiles:
         self.words: dict[str, list[str]] = {}
 
     def _manifest(self) -> None:
-        listed = self._listed()
-        there = set(self.source.names()) - {MANIFEST, SIGNATURE}
-        for name in sorted(there - listed.keys()):
-            self.report.wrong("manifest", f"{name!r:.200} is in the pack and not in the manifest.")
-        for name in sorted(listed.keys() - there):
-            self.report.wrong("manifest", f"{name} is in the manifest and not in the pack.")
-        groups = list(self._groups(sorted(there & listed.keys())))
+        manifest = self._listed()
+        present = set(self.source.names()) - {MANIFEST, SIGNATURE}
+        for name in sorted(present - manifest.keys()):
+            self.report.wrong("manifest", f"{name!r:.200} is in the pack but not in the manifest.")
+        for name in sorted(manifest.keys() - present):
+            self.report.wrong("manifest", f"{name} is in the manifest but not in the pack.")
+        groups = list(self._groups(sorted(present & manifest.keys())))
         for hashes in self.workers.map(partial(hashes_of, self.path), groups):
             for name, digest in hashes:
-                if digest != listed[name]:
-                    self.report.wrong("manifest", f"{name} is not as the manifest says: {digest}.")
+                if digest != manifest[name]:
+                    self.report.wrong("manifest", f"{name} does not match the manifest: {digest}.")
         if not self.report.is_wrong("manifest"):
-            self.report.ok("manifest", f"{len(listed)} files have the SHA-256 that it says.")
+            self.report.ok(
+                "manifest", f"{len(manifest)} files match their SHA-256 hashes in the manifest."
+            )
 
     def _listed(self) -> dict[str, str]:
-        listed: dict[str, str] = {}
+        manifest: dict[str, str] = {}
         for line in read(self.source, MANIFEST, 64 * SMALL).decode().splitlines():
-            found = _MANIFEST_LINE.fullmatch(line)
-            if found is None or not _NAME.fullmatch(found[2]) or found[2] in listed:
-                raise Refused(
-                    f"A line of {MANIFEST} is none, or names a file again: {line!r:.120}."
-                )
-            listed[found[2]] = found[1]
-        return listed
+            match = _MANIFEST_LINE.fullmatch(line)
+            if match is None or not _NAME.fullmatch(match[2]) or match[2] in manifest:
+                raise Refused(f"{MANIFEST} has an invalid or duplicate line: {line!r:.120}.")
+            manifest[match[2]] = match[1]
+        return manifest
 
     def _groups(self, names: list[str]) -> Iterator[list[str]]:
         group: list[str] = []
@@ -2230,40 +2281,42 @@ class PackFiles:
         pinned = self.trust.signers is not None
         signers = self.trust.signers or read(self.source, "allowed_signers")
         with closing(self.source.open(MANIFEST)) as stream:
-            who, key = verify_sshsig(armored, signers, stream, NAMESPACE)
+            principal, key = verify_sshsig(armored, signers, stream, NAMESPACE)
         fingerprint = base64.b64encode(hashlib.sha256(key).digest()).decode().rstrip("=")
-        self.report.ok("manifest signature", f"Signed by {who} with the key SHA256:{fingerprint}.")
+        self.report.ok(
+            "manifest signature", f"Signed by {principal} with the key SHA256:{fingerprint}."
+        )
         if not pinned:
             self.report.limit(
                 "manifest signature",
-                "The signer's key came with the pack: compare its fingerprint with the one that the "
-                "operator published, or give --signers.",
+                "The signing key was taken from the pack. Compare its fingerprint with the "
+                "operator's published key, or pass --signers.",
             )
 
     def _scope(self) -> None:
-        found = json_of(read(self.source, "scope.json"))
-        if not isinstance(found, dict) or found.get("scope") != "gatehouse.pack-scope/v1":
-            raise Refused("scope.json is not of the version that this program knows.")
-        self.scope = found
+        scope = json_of(read(self.source, "scope.json"))
+        if not isinstance(scope, dict) or scope.get("scope") != "gatehouse.pack-scope/v1":
+            raise Refused("scope.json has an unsupported version.")
+        self.scope = scope
         self.story.period = self._period()
         parts = [
-            f"{name.replace('_', ' ')} {found[name]}"
+            f"{name.replace('_', ' ')} {scope[name]}"
             for name in ("project", "environment", "change_requests", "since", "until")
-            if found.get(name)
+            if scope.get(name)
         ]
-        self.report.ok("scope", f"The pack claims: {', '.join(parts) or 'everything'}.")
+        self.report.ok("scope", f"The pack's stated scope: {', '.join(parts) or 'everything'}.")
 
     def _period(self) -> tuple[str, str]:
         return str(self.scope.get("since") or ""), str(self.scope.get("until") or "~")
 
     def _signed_checkpoint(self) -> Checkpoint:
         if self.checkpoint is None:
-            raise Absent("There is no checkpoint whose signature holds.")
+            raise Absent("There is no validly signed checkpoint.")
         return self.checkpoint
 
     def _verified_tree(self) -> Tree:
         if self.tree is None:
-            raise Absent("The tiles do not lead to a signed root.")
+            raise Absent("The tiles do not match a signed root.")
         return self.tree
 
 
@@ -2276,47 +2329,51 @@ class CompletenessChecks(PackFiles):
 
     def _statement(self) -> None:
         statement = json_of(read(self.source, "ipe_statement.json"))
-        seen = self._signed_checkpoint()
-        if statement["log"] != {"origin": seen.origin, "size": seen.size, "root": seen.root.hex()}:
-            raise Refused("The statement of completeness is about another checkpoint.")
+        checkpoint = self._signed_checkpoint()
+        if statement["log"] != {
+            "origin": checkpoint.origin,
+            "size": checkpoint.size,
+            "root": checkpoint.root.hex(),
+        }:
+            raise Refused("The statement of completeness refers to a different checkpoint.")
         if {**statement["scope"]} != self.scope:
-            raise Refused("The statement of completeness is about another scope.")
+            raise Refused("The statement of completeness refers to a different scope.")
         self._same_stamps(statement.get("time_stamps", []))
         self._same_counts(statement)
         if not self.report.is_wrong("statement of completeness"):
             self.report.ok(
                 "statement of completeness",
-                f"{len(statement['files'])} files have the rows that it says; "
-                f"{len(statement['reconciliation'])} counts of tables and log agree.",
+                f"{len(statement['files'])} files have the stated row counts; "
+                f"{len(statement['reconciliation'])} counts match between the tables and the log.",
             )
 
     def _same_stamps(self, stated: list[dict[str, Any]]) -> None:
-        sizes = [each["size"] for each in stated]
+        sizes = [item["size"] for item in stated]
         if sizes != self.stamped:
             raise Refused(
-                f"It tells time stamps on {sizes} entries; those in the pack are on {self.stamped}."
+                f"The statement lists timestamps at sizes {sizes}, but the pack has them at {self.stamped}."
             )
-        for each in stated:
-            at = f"{each['at'][:19].replace('T', ' ')} UTC"
-            if self.stamps.get(each["size"]) not in (None, (at, each["sha256"])):
+        for item in stated:
+            at = f"{item['at'][:19].replace('T', ' ')} UTC"
+            if self.stamps.get(item["size"]) not in (None, (at, item["sha256"])):
                 raise Refused(
-                    f"It tells of another time stamp on {each['size']} entries than the pack's."
+                    f"The stated timestamp at size {item['size']} differs from the one in the pack."
                 )
 
     def _same_counts(self, statement: dict[str, Any]) -> None:
-        for each in statement["files"]:
-            counted = self._count(each["path"])
-            if counted != each["rows"]:
+        for item in statement["files"]:
+            counted = self._count(item["path"])
+            if counted != item["rows"]:
                 self.report.wrong(
                     "statement of completeness",
-                    f"{each['path']} has {counted} rows; the statement says {each['rows']}.",
+                    f"{item['path']} has {counted} rows, but the statement lists {item['rows']}.",
                 )
-        for each in statement["reconciliation"]:
-            if each["result"] != "equal":
+        for item in statement["reconciliation"]:
+            if item["result"] != "equal":
                 self.report.wrong(
                     "statement of completeness",
-                    f"The portal itself says: {each['check']}: expected {each['expected']}, "
-                    f"found {each['actual']}.",
+                    f"Gatehouse reported a mismatch: {item['check']}: expected "
+                    f"{item['expected']}, found {item['actual']}.",
                 )
 
     def _count(self, name: str) -> int:
@@ -2329,17 +2386,18 @@ class CompletenessChecks(PackFiles):
         return self.lines[name]
 
     def _whole_log(self) -> None:
-        """With every entry at hand the population can be drawn anew, by anybody."""
+        """In full mode, rebuild the population from all entries and compare it with the pack's."""
         if self.scope.get("mode") != "full":
             self.report.limit(
                 "whole log",
-                "The pack holds a part of the log: that nothing in scope was left out of the lists rests on "
-                "the numbers of the streams and the portal's counts. A pack in full mode shows more.",
+                "The pack contains only part of the log, so completeness relies on sequence "
+                "numbers and on counts reported by Gatehouse. Use a pack in full mode to verify "
+                "it independently.",
             )
             return
         tree = self._verified_tree()
         listed = {row["change_request"] for row in rows_of(self.source, CHANGES)}
-        found = set()
+        in_scope = set()
         for index, raw in tree.submitted:
             try:
                 change = self._change_in(index, raw)
@@ -2347,25 +2405,26 @@ class CompletenessChecks(PackFiles):
                 self.report.wrong("whole log", f"Entry {index}: {error}")
                 continue
             if change is not None and self.story.is_in(change, self.scope):
-                found.add(f"CR-{change.number}")
-        for label in sorted(found - listed):
+                in_scope.add(f"CR-{change.number}")
+        for label in sorted(in_scope - listed):
             self.report.wrong(
-                "whole log", f"{label} is in the log and in scope, and not in the list."
+                "whole log", f"{label} is in the log and in scope but is missing from the list."
             )
         if not self.report.is_wrong("whole log"):
             self.report.ok(
                 "whole log",
-                f"Drawn anew from all {tree.entries} entries, the population is the same {len(found)}.",
+                f"The population rebuilt from all {tree.entries} entries has the same "
+                f"{len(in_scope)} changes.",
             )
 
     def _change_in(self, index: int, raw: bytes) -> Change | None:
-        """Return the change that begins with an entry; None if it had no event in the period."""
+        """Return the change request that starts with an entry, or None if it has no event in the period."""
         tail = _tail_of(raw)
         if tail is None or tail[2] not in self._verified_tree().active:
             return None
         stream, body = tail[2].decode("utf-8", "replace"), entry_of(raw)["body"]
         if body.get("type") != "releases.submitted":
-            raise Refused(f"{stream} does not begin with its submission.")
+            raise Refused(f"{stream} does not start with a submission event.")
         return Change(number_of(stream.rpartition("/")[2]), index, "", body)
 
 
@@ -2377,26 +2436,24 @@ class EventChecks(PackFiles):
     """Checks that each event is in the log, and replays the events."""
 
     def _events(self) -> None:
-        number, last = 0, -1
+        count, last = 0, -1
         with closing(self.source.open(EVENTS)) as stream:
-            for found in self.workers.map(events_of_block, blocks_of(stream)):
-                if isinstance(found, str):
-                    raise Refused(found)
-                for event in found:
+            for parsed in self.workers.map(events_of_block, blocks_of(stream)):
+                if isinstance(parsed, str):
+                    raise Refused(parsed)
+                for event in parsed:
                     if event.index <= last:
-                        raise Refused(
-                            f"The events are not in the order of the log at {event.index}."
-                        )
+                        raise Refused(f"The events are not in log order at entry {event.index}.")
                     last = event.index
-                    number += 1
+                    count += 1
                     self._take(self._as_in_the_tree(event))
-        self.lines[EVENTS] = number
+        self.lines[EVENTS] = count
         if self.tree is None:
             self.report.unchecked(
-                "events", "Without the tiles nobody can say that they are in the log."
+                "events", "The events cannot be matched to the log without valid tiles."
             )
         elif not self.report.is_wrong("events"):
-            self.report.ok("events", f"{number} entries are in the log, byte for byte.")
+            self.report.ok("events", f"{count} entries match the log exactly.")
         self.story.conclude()
 
     def _take(self, event: Event) -> None:
@@ -2408,7 +2465,7 @@ class EventChecks(PackFiles):
         self.story.tell(event)
 
     def _as_in_the_tree(self, event: Event) -> Event:
-        """Return the event, with what is wrong with it if it is not the one that was signed."""
+        """Return the event, marked as invalid if it does not match the signed tree."""
         flaw = "" if event.flaw or self.tree is None else self._flaw_of(event, self.tree.tiles)
         return replace(event, flaw=flaw, rows=()) if flaw else event
 
@@ -2418,9 +2475,9 @@ class EventChecks(PackFiles):
         hashes = self._tile(event.index // WIDTH)
         at = event.index % WIDTH * HASH
         if hashes is None:
-            return f"The tile over the entry {event.index} is missing."
+            return f"The tile for entry {event.index} is missing."
         if hashes[at : at + HASH] != event.leaf:
-            return f"Entry {event.index} is not the one in the log."
+            return f"Entry {event.index} does not match the log."
         return ""
 
     def _tile(self, index: int) -> bytes | None:
@@ -2438,65 +2495,75 @@ class LogChecks(PackFiles):
     """Checks that the tiles match a trusted checkpoint."""
 
     def _checkpoint(self) -> None:
-        own = [Key.of(line) for line in read(self.source, "log.vkey").decode().split("\n") if line]
-        self.own = own
+        pack_keys = [
+            Key.of(line) for line in read(self.source, "log.vkey").decode().split("\n") if line
+        ]
+        self.own = pack_keys
         policy = self.trust.policy
         if policy is None and self.source.has("policy.tlog"):
             policy = Policy.of(read(self.source, "policy.tlog"))
-        brought = self.trust.log_keys or (self.trust.policy.logs if self.trust.policy else [])
-        self.keys = brought or own
+        trusted_keys = self.trust.log_keys or (self.trust.policy.logs if self.trust.policy else [])
+        self.keys = trusted_keys or pack_keys
         raw = read(self.source, "log/checkpoint")
         self.checkpoint = check_checkpoint(
-            self.report, raw, self.keys, policy, pinned=bool(brought)
+            self.report, raw, self.keys, policy, pinned=bool(trusted_keys)
         )
         self.policy = policy
         self.notes.add(raw)
         if self.trust.policy is None and policy is not None and policy.quorum != "none":
             self.report.limit(
                 "witnesses",
-                "The policy came with the pack, and whoever wrote the pack may have chosen its witnesses: "
-                "compare it with the one that you know, or give that as --policy.",
+                "The witness policy was taken from the pack, so the pack's author could have "
+                "chosen the witnesses. Compare it with a trusted policy, or pass one with "
+                "--policy.",
             )
 
     def _openssl_files(self) -> None:
-        """The same signature once more, in the form that openssl reads."""
+        """Check the copies of the key and signature that are provided for OpenSSL."""
         note = Note.of(read(self.source, "log/checkpoint"))
         if read(self.source, "log/checkpoint.body") != note.text.encode():
             raise Refused("log/checkpoint.body is not the text of the checkpoint.")
         signature = read(self.source, "log/checkpoint.sig")
         if signature not in [payload for _, _, payload in note.signatures]:
-            raise Refused("log/checkpoint.sig is none of the checkpoint's signatures.")
+            raise Refused("log/checkpoint.sig is not one of the checkpoint's signatures.")
         if Ed25519PublicKey is None:
-            raise Absent("log.pem needs the package `cryptography`.")
+            raise Absent("Checking log.pem requires the `cryptography` package.")
         pem: Any = load_pem_public_key(read(self.source, "log.pem"))
         if pem.public_bytes_raw() not in [key.public for key in self.keys]:
             raise Refused("log.pem is not the key that signed the checkpoint.")
-        self.report.ok("openssl files", "log.pem, checkpoint.body and checkpoint.sig are the same.")
+        self.report.ok(
+            "openssl files", "log.pem, checkpoint.body and checkpoint.sig match the checkpoint."
+        )
 
     def _tiles(self) -> None:
-        seen = self._signed_checkpoint()
-        tiles = Tiles(self.path, "log/", seen.size)
+        checkpoint = self._signed_checkpoint()
+        tiles = Tiles(self.path, "log/", checkpoint.size)
         full = self.scope.get("mode") == "full"
         since, until = self._period()
         period = (since.encode(), until.encode()) if full else None
-        wanted = Wanted(full, full and self.trust.forms, period)
-        tree = rebuild(self.report, "tiles", self.workers, tiles, wanted, whole=full)
-        if tree.root != seen.root:
+        options = Wanted(full, full and self.trust.forms, period)
+        tree = rebuild(self.report, "tiles", self.workers, tiles, options, whole=full)
+        if tree.root != checkpoint.root:
             raise Refused(
-                f"The tiles have the root {tree.root.hex()}, not the one that was signed."
+                f"The tiles have the root hash {tree.root.hex()}, which is not the signed root."
             )
         self.tree = tree
         if not self.report.is_wrong("tiles"):
             entries = f" and {tree.entries} entries" if full else ""
-            self.report.ok("tiles", f"{tree.tiles_seen} tiles{entries} lead to the signed root.")
+            self.report.ok("tiles", f"{tree.tiles_seen} tiles{entries} match the signed root.")
             if full:
                 say_of_forms(self.report, forms=self.trust.forms)
 
     def _earlier(self) -> None:
         if self.trust.earlier is not None:
-            now = self._signed_checkpoint()
+            checkpoint = self._signed_checkpoint()
             check_earlier(
-                self.report, self.trust.earlier, self.keys, now, self._verified_tree(), whole=False
+                self.report,
+                self.trust.earlier,
+                self.keys,
+                checkpoint,
+                self._verified_tree(),
+                whole=False,
             )
 
 
@@ -2513,19 +2580,19 @@ OF_CHANGES = frozenset(
         "releases",
     }
 )
-"""Lists of which each row's entry is in the pack."""
+"""Population files for which the pack contains every row's entry."""
 _FOR_EVER = (
     "project", "environment", "kind", "release", "content_digest", "requested_by", "requested_at",
     "sealed_by", "first_leaf",
 )  # fmt: skip
-"""Those that nothing changes any more, also of a change that went on after the checkpoint."""
+"""Columns that never change, even if the change request progressed after the checkpoint."""
 _OF_A_CHANGE = (
     *_FOR_EVER, "tier", "state", "policy", "policy_version", "policy_digest", "statement_digest",
     "approvals_required", "approvals_given", "approved_by", "approver_is_requester", "approver_is_sealer",
     "first_approved_at", "last_approved_at", "rules_met_at", "deployment_started_at", "deployed_at",
     "approval_before_deployment", "events", "unsealed_events", "last_leaf",
 )  # fmt: skip
-"""Columns of a change that follow from its entries (``Story.cells_of``)."""
+"""Change request columns that can be derived from the entries."""
 
 
 class PopulationChecks(PackFiles):
@@ -2547,94 +2614,100 @@ class PopulationChecks(PackFiles):
         if not self.report.is_wrong("change requests"):
             self.report.ok(
                 "change requests",
-                f"{len(listed)} rows say what the entries say, and none is missing.",
+                f"{len(listed)} rows match the entries, and none is missing.",
             )
         if self.moving:
             self.report.limit(
                 "change requests",
-                f"{len(self.moving)} changed after the checkpoint; that part is the portal's word: "
-                f"{', '.join(sorted(self.moving)[:20])}.",
+                f"{len(self.moving)} change requests changed after the checkpoint, and those "
+                f"changes cannot be verified: {', '.join(sorted(self.moving)[:20])}.",
             )
 
     def _none_is_missing(self, listed: set[int]) -> None:
         for number, change in self.story.changes.items():
             if number not in listed and change.active and self.story.is_in(change, self.scope):
                 self.report.wrong(
-                    "change requests", f"CR-{number} is in the log and not in the list."
+                    "change requests", f"CR-{number} is in the log but is missing from the list."
                 )
 
     def _compare(self, number: int, row: dict[str, str]) -> None:
-        """Compare what the tables said with what the entries say."""
+        """Compare a change request's row with its entries."""
         change = self.story.changes.get(number)
         sealed = int(row["events"] or 0) - int(row["unsealed_events"] or 0)
         if change is None:
             if sealed > 0:
                 self._differs(number, f"its {sealed} entries are not in the pack")
             elif not int(row["unsealed_events"] or 0):
-                self._differs(number, "it has no event: a row that nobody recorded")
+                self._differs(number, "the row has no audit events")
             return
         if sealed != change.events:
-            self._differs(number, f"it says {sealed} entries, and there are {change.events}")
-        said = self.story.cells_of(change)
-        goes_on = self._goes_on(row["change_request"])
-        if goes_on:
-            said = {column: said[column] for column in _FOR_EVER}
+            self._differs(
+                number, f"the row lists {sealed} entries, but the pack has {change.events}"
+            )
+        expected = self.story.cells_of(change)
+        may_have_progressed = self._goes_on(row["change_request"])
+        if may_have_progressed:
+            expected = {column: expected[column] for column in _FOR_EVER}
         elif row["change_request"] in self.moving:
-            del said["state"], said["last_leaf"]
-        self._compare_cells("change requests", f"CR-{number}", row, said)
-        if not goes_on:
+            del expected["state"], expected["last_leaf"]
+        self._compare_cells("change requests", f"CR-{number}", row, expected)
+        if not may_have_progressed:
             self._compare_policy(number, row, change)
 
     def _compare_policy(self, number: int, row: dict[str, str], change: Change) -> None:
         policy = (f"{row['policy']} v{row['policy_version']}", row["policy_digest"])
-        known = self.story.policies_of(change)
-        if row["policy"] and known and policy not in known:
+        policies = self.story.policies_of(change)
+        if row["policy"] and policies and policy not in policies:
             self._differs(
                 number,
-                f"its policy, policy_version and policy_digest are {' '.join(policy)!r:.160}, which no "
-                "entry put in force there",
+                f"its policy, policy_version and policy_digest are {' '.join(policy)!r:.160}, but "
+                "no entry activated that policy in the environment",
             )
 
     def _compare_cells(
-        self, check: str, label: str, row: dict[str, str], said: dict[str, Any]
+        self, check: str, label: str, row: dict[str, str], expected: dict[str, Any]
     ) -> None:
-        for column, value in said.items():
-            cell = " ".join(row.get(each, "") for each in column.split(" "))
+        for column, value in expected.items():
+            cell = " ".join(row.get(part, "") for part in column.split(" "))
             if value is not None and not is_same(column, cell, str(value)):
                 self.report.wrong(
-                    check, f"{label}: {column} is {cell!r:.80}, in the entries {value!r:.80}."
+                    check, f"{label}: {column} is {cell!r:.80}, but the entries have {value!r:.80}."
                 )
 
-    def _differs(self, number: int, what: str) -> None:
-        self.report.wrong("change requests", f"CR-{number}: {what}.")
+    def _differs(self, number: int, message: str) -> None:
+        self.report.wrong("change requests", f"CR-{number}: {message}.")
 
     def _approvals(self) -> None:
-        wanted = {
+        logged = {
             (str(approval), f"CR-{change.number}")
             for change in self.story.changes.values()
             for approval in change.signed
         }
-        number = len(wanted)
+        number = len(logged)
         for row in rows_of(self.source, APPROVALS):
-            wanted.discard((row["approval"], row["change_request"]))
+            logged.discard((row["approval"], row["change_request"]))
             change = self._change_of_row(row)
             if change is not None and change.is_void(row["approval"]) != bool(row["voided_at"]):
                 self.report.wrong(
-                    "approvals", f"Approval {row['approval']}: the list errs about its voided_at."
+                    "approvals",
+                    f"Approval {row['approval']}: voided_at does not match the entries.",
                 )
-        self._not_listed("approvals", wanted)
+        self._not_listed("approvals", logged)
         self._compare_list("approvals", "voided_at")
         if not self.report.is_wrong("approvals"):
-            self.report.ok("approvals", f"The {number} signatures in the entries are those listed.")
+            self.report.ok("approvals", f"The {number} approvals in the entries match the list.")
 
     def _deployments(self) -> None:
-        wanted = {
+        logged = {
             (str(deployment), f"CR-{change.number}"): granted
             for change in self.story.changes.values()
             for deployment, granted in change.deployments.items()
         }
-        early = {key for key, granted in wanted.items() if not granted}
-        for name, left in (("deployments", set(wanted)), ("deployments_without_approval", early)):
+        early = {key for key, granted in logged.items() if not granted}
+        for name, unlisted in (
+            ("deployments", set(logged)),
+            ("deployments_without_approval", early),
+        ):
             columns = (
                 "change_request",
                 "environment",
@@ -2644,15 +2717,15 @@ class PopulationChecks(PackFiles):
                 "kind",
             )
             for row in self._rows(name):
-                left.discard((row["deployment"], row["change_request"]))
+                unlisted.discard((row["deployment"], row["change_request"]))
                 change = self._change_of_row(row)
                 if change is not None:
                     self._compare_deployment(name, row, change)
-            self._not_listed("deployments", left)
+            self._not_listed("deployments", unlisted)
             self._compare_list(name, *columns)
         if not self.report.is_wrong("deployments"):
             self.report.ok(
-                "deployments", f"The {len(wanted)} deployments in the entries are those listed."
+                "deployments", f"The {len(logged)} deployments in the entries match the list."
             )
 
     def _compare_deployment(self, name: str, row: dict[str, str], change: Change) -> None:
@@ -2660,7 +2733,7 @@ class PopulationChecks(PackFiles):
         ended = {str(key): value for key, value in change.endings.items()}
         key, open_states = row["deployment"], ("running", "waiting")
         state, at = ended.get(key, (row["state"] if row["state"] in open_states else "running", ""))
-        said = {
+        expected = {
             "environment": change.data.get("environment"),
             "state": state,
             "finished_at": at,
@@ -2668,22 +2741,24 @@ class PopulationChecks(PackFiles):
             "kind": change.data.get("kind"),
         }
         label = f"Deployment {key}"
-        self._compare_cells("deployments", label, row, {k: v for k, v in said.items() if k in row})
+        self._compare_cells(
+            "deployments", label, row, {k: v for k, v in expected.items() if k in row}
+        )
 
     def _goes_on(self, label: str) -> bool:
-        """Whether more may have been signed or carried out after the checkpoint than the entries say."""
+        """Return whether a change may have been approved or deployed after the checkpoint."""
         change = self.story.changes.get(int(label[3:])) if label[3:].isdecimal() else None
         return label in self.moving and (change is None or not change.is_over)
 
     def _change_of_row(self, row: dict[str, str]) -> Change | None:
-        """Return what the entries say of a row's change; None where they do not say all."""
+        """Return a row's change request, or None if its history is incomplete."""
         label = row.get("change_request", "")
         if self._goes_on(label) or f"change-request/{label[3:]}" in self.story.flawed:
             return None
         return self.story.changes.get(int(label[3:])) if label[3:].isdecimal() else None
 
     def _lists(self) -> None:
-        """The other lists, and which of their columns nothing here shows."""
+        """Check the remaining population files and report the columns that cannot be verified."""
         self._left_undone()
         for name in COLUMNS:
             if name not in self.words:
@@ -2691,21 +2766,24 @@ class PopulationChecks(PackFiles):
         for path in self.source.names():
             if path.startswith("population/check-"):
                 self._name_the_rest(path[len("population/") : -len(".csv")], set())
-        rest = [f"{name} ({', '.join(columns)})" for name, columns in self.words.items() if columns]
-        if rest:
+        unverified = [
+            f"{name} ({', '.join(columns)})" for name, columns in self.words.items() if columns
+        ]
+        if unverified:
             self.report.limit(
                 "lists",
-                f"These columns follow from no entry, and are the portal's word: {'; '.join(rest)}.",
+                f"These columns cannot be verified against the entries: {'; '.join(unverified)}.",
             )
         self.report.limit(
             "lists",
-            "What retells the entries in other forms (report.pdf, index.html, the timelines and summaries of "
-            f"samples, formats/ but for {EVENTS}) is signed with the pack, and was not compared with them.",
+            "Derived files (report.pdf, index.html, sample timelines and summaries, and formats/ "
+            f"except {EVENTS}) are covered by the pack's signature but were not compared with the "
+            "entries.",
         )
 
     def _left_undone(self) -> None:
         name = "approvals_without_deployment"
-        wanted = {
+        logged = {
             f"CR-{change.number}"
             for change in self.story.changes.values()
             if change.met_at and not change.deployments
@@ -2715,29 +2793,31 @@ class PopulationChecks(PackFiles):
             change = self._change_of_row(row)
             if change is None:
                 continue
-            wanted.discard(row["change_request"])
+            logged.discard(row["change_request"])
             cells = self.story.cells_of(change)
-            said = {column: cells[column] for column in columns}
-            said["may_still_be_deployed"] = _yes(change.state in OPEN)
-            self._compare_cells("lists", f"{name}, {row['change_request']}", row, said)
-        self._not_listed("lists", {(label, label) for label in wanted})
+            expected = {column: cells[column] for column in columns}
+            expected["may_still_be_deployed"] = _yes(change.state in OPEN)
+            self._compare_cells("lists", f"{name}, {row['change_request']}", row, expected)
+        self._not_listed("lists", {(label, label) for label in logged})
         self._name_the_rest(name, {"change_request", *columns, "may_still_be_deployed"})
 
     def _compare_list(self, name: str, *more: str) -> None:
-        """Compare the rows of a list with the entries that tell of them; ``more`` is compared elsewhere."""
+        """Compare a population file with its entries. ``more`` names columns that are checked elsewhere."""
         columns = COLUMNS.get(name, COLUMNS["deployments"])
         check = name if name in {"approvals", "deployments"} else "lists"
-        of_entry = "deployments" if name.startswith("deployments") else name
+        entry_list = "deployments" if name.startswith("deployments") else name
         unknown = 0
         for number, row in enumerate(self._rows(name), start=1):
             key = row["event"] if "event" in row else row["membership"]
-            cells = self.cells.get((of_entry, key))
+            cells = self.cells.get((entry_list, key))
             if cells is not None:
-                said = dict(zip(("leaf_index", *columns), cells.split(_APART)))
-                said = {
-                    column: value for column, value in said.items() if column.split(" ")[0] in row
+                expected = dict(zip(("leaf_index", *columns), cells.split(_APART)))
+                expected = {
+                    column: value
+                    for column, value in expected.items()
+                    if column.split(" ")[0] in row
                 }
-                self._compare_cells(check, f"{name}, row {number}", row, said)
+                self._compare_cells(check, f"{name}, row {number}", row, expected)
             elif key in self.flawed:
                 continue
             elif self._change_of_row(row) or (row.get("leaf_index") and name in OF_CHANGES):
@@ -2747,7 +2827,7 @@ class PopulationChecks(PackFiles):
         if unknown:
             self.report.limit(
                 "lists",
-                f"No entry in the pack tells of {unknown} rows of {name}: they are the portal's word.",
+                f"{unknown} rows of {name} have no entry in the pack and cannot be verified.",
             )
         compared = {part for column in columns for part in column.split(" ")}
         self._name_the_rest(name, {"event", "leaf_index", *compared, *more})
@@ -2758,15 +2838,15 @@ class PopulationChecks(PackFiles):
             return
 
     def _rows(self, name: str) -> Iterator[dict[str, str]]:
-        """Yield the rows of a list; an older pack has not every list."""
+        """Yield the rows of a population file, which older packs may lack."""
         path = f"population/{name}.csv"
         return rows_of(self.source, path) if self.source.has(path) else iter(())
 
-    def _not_listed(self, check: str, left: set[tuple[str, str]]) -> None:
+    def _not_listed(self, check: str, unlisted: set[tuple[str, str]]) -> None:
         in_list = (
-            {row["change_request"] for row in rows_of(self.source, CHANGES)} if left else set()
+            {row["change_request"] for row in rows_of(self.source, CHANGES)} if unlisted else set()
         )
-        for key, label in sorted(left):
+        for key, label in sorted(unlisted):
             is_flawed = f"change-request/{label[3:]}" in self.story.flawed
             if label in in_list and not self._goes_on(label) and not is_flawed:
                 self.report.wrong(
@@ -2796,50 +2876,50 @@ class SampleChecks(PackFiles):
         if samples and not wrong and not self.report.is_wrong("samples"):
             self.report.ok(
                 "samples",
-                f"{len(samples)} samples: {totals['proofs']} proofs lead from an entry to the checkpoint; "
-                f"{totals['disclosures']} names and texts are those that were committed to; "
-                f"{totals['attachments']} attachments are the files that the entries name.",
+                f"{len(samples)} samples: {totals['proofs']} inclusion proofs match the "
+                f"checkpoint; {totals['disclosures']} names and texts match their commitments; "
+                f"{totals['attachments']} attachments match the hashes in the entries.",
             )
         if totals["erased"]:
             self.report.limit(
                 "samples", f"{totals['erased']} names and texts were erased or withheld."
             )
 
-    def _are_those_wanted(self, there: set[str]) -> None:
-        """Draw again: the lowest hashes of root and label, or those that were named."""
-        wanted = self.scope["samples"]
-        if "named" in wanted:
-            drawn = {f"CR-{number}" for number in wanted["named"]}
+    def _are_those_wanted(self, present: set[str]) -> None:
+        """Repeat the sample selection: the named changes, or those with the lowest hash of root and label."""
+        selection = self.scope["samples"]
+        if "named" in selection:
+            expected = {f"CR-{number}" for number in selection["named"]}
         else:
             root = self._signed_checkpoint().root
             rows = rows_of(self.source, CHANGES)
             labels = [row["change_request"] for row in rows if row["first_leaf"]]
             labels.sort(key=lambda label: hashlib.sha256(root + label.encode()).digest())
-            drawn = set(labels[: wanted["drawn"]])
-        if there != drawn:
-            odd = ", ".join(sorted(there ^ drawn)[:5])
-            raise Refused(f"Other changes are shown than were drawn or named: {odd}.")
+            expected = set(labels[: selection["drawn"]])
+        if present != expected:
+            difference = ", ".join(sorted(present ^ expected)[:5])
+            raise Refused(f"The samples differ from the expected selection: {difference}.")
 
     def _sample(self, label: str, names: list[str]) -> Counter[str]:
         entries = self._proved(label, names)
         self._same_events(label, entries)
         number = number_of(label.removeprefix("CR-"))
         change = self.story.changes.get(number)
-        own = [each for each in entries.values() if each["s"] == f"change-request/{number}"]
+        own = [entry for entry in entries.values() if entry["s"] == f"change-request/{number}"]
         if f"change-request/{number}" not in self.story.flawed and (
             change is None or len(own) != change.events
         ):
             self.report.wrong(
                 f"sample {label}",
-                f"It has {len(own)} of the change's own entries, not all of them.",
+                f"The sample has only {len(own)} of the change request's entries.",
             )
-        found = Counter(proofs=len(entries))
-        found += self._disclosed(label, entries)
-        found += self._attached(label, names, entries)
-        return found
+        counts = Counter(proofs=len(entries))
+        counts += self._disclosed(label, entries)
+        counts += self._attached(label, names, entries)
+        return counts
 
     def _proved(self, label: str, names: list[str]) -> dict[str, dict[str, Any]]:
-        """Return the entries of a sample by their ids, each proved to be in the log."""
+        """Verify a sample's inclusion proofs and return its entries by ID."""
         base = f"samples/{label}/"
         entries = {}
         proofs = {name for name in names if name.startswith(f"{base}proofs/")}
@@ -2853,29 +2933,29 @@ class SampleChecks(PackFiles):
             self._prove(read(self.source, proof), raw)
             entry = entries[uid] = entry_of(raw)
             if entry["id"] != uid:
-                raise Refused(f"{name} holds the entry {entry['id']!r:.60}.")
+                raise Refused(f"{name} contains the entry {entry['id']!r:.60}.")
         if proofs:
             raise Refused(f"{min(proofs)} has no entry.")
         return entries
 
     def _prove(self, proof: bytes, entry: bytes) -> None:
         index, path, note = proof_of(proof)
-        seen = self._signed_checkpoint()
-        # Another one may be of a second tree, which the same key signed and nobody else ever saw.
-        if Checkpoint.of_text(Note.of(note).text) != seen:
-            raise Refused(f"The proof of entry {index} is to another checkpoint than the pack's.")
+        checkpoint = self._signed_checkpoint()
+        # A different checkpoint could belong to a hidden fork signed with the same key.
+        if Checkpoint.of_text(Note.of(note).text) != checkpoint:
+            raise Refused(f"The proof for entry {index} uses a different checkpoint than the pack.")
         self._holds_alone(index, note)
-        if root_of_inclusion(index, seen.size, leaf_hash(entry), path) != seen.root:
-            raise Refused(f"The proof of entry {index} does not lead to the root.")
+        if root_of_inclusion(index, checkpoint.size, leaf_hash(entry), path) != checkpoint.root:
+            raise Refused(f"The proof for entry {index} does not match the root hash.")
 
     def _holds_alone(self, index: int, note: bytes) -> None:
-        """A proof may be handed on without its pack: its own note must be signed as the pack's is."""
+        """Check the proof's own signatures, because it may be shared without the pack."""
         if note in self.notes:
             return
         try:
             check_checkpoint(Report(), note, self.keys, self.policy, pinned=True)
         except Refused as error:
-            raise Refused(f"The proof of entry {index} would not hold alone: {error}") from None
+            raise Refused(f"The proof for entry {index} is not valid on its own: {error}") from None
         self.notes.add(note)
 
     def _same_events(self, label: str, entries: dict[str, dict[str, Any]]) -> None:
@@ -2883,28 +2963,28 @@ class SampleChecks(PackFiles):
             lines = [line for block in blocks_of(stream) for line in block.split(b"\n")]
         uids = [Event.of_line(line).uid for line in lines]
         if sorted(uids) != sorted(entries):
-            raise Refused("Its events.jsonl has other entries than its folder.")
+            raise Refused("The sample's events.jsonl does not match its entries folder.")
         listed = [row["event"] for row in rows_of(self.source, f"samples/{label}/timeline.csv")]
         if listed != uids:
-            raise Refused("Its timeline tells other events than its entries.")
+            raise Refused("The sample's timeline does not match its entries.")
 
     def _disclosed(self, label: str, entries: dict[str, dict[str, Any]]) -> Counter[str]:
-        given = json_of(read(self.source, f"samples/{label}/disclosures.json"))
-        found: Counter[str] = Counter()
-        for uid, values in given.items():
+        disclosures = json_of(read(self.source, f"samples/{label}/disclosures.json"))
+        counts: Counter[str] = Counter()
+        for uid, values in disclosures.items():
             commitments = entries[uid]["body"].get("private", {}) if uid in entries else {}
             for name, (salt, value) in values.items():
                 salted = of_base64(salt) + name.encode() + b"\x00" + value.encode()
                 digest = base64.urlsafe_b64encode(hashlib.sha256(salted).digest())
                 if digest.decode().rstrip("=") != commitments.get(name):
                     raise Refused(
-                        f"{name!r:.60} of the event {uid:.60} is not what was committed to."
+                        f"{name!r:.60} of the event {uid:.60} does not match its commitment."
                     )
-                found["disclosures"] += 1
+                counts["disclosures"] += 1
         for uid, entry in entries.items():
-            missing = entry["body"].get("private", {}).keys() - given.get(uid, {}).keys()
-            found["erased"] += len(missing)
-        return found
+            missing = entry["body"].get("private", {}).keys() - disclosures.get(uid, {}).keys()
+            counts["erased"] += len(missing)
+        return counts
 
     def _attached(
         self, label: str, names: list[str], entries: dict[str, dict[str, Any]]
@@ -2914,54 +2994,56 @@ class SampleChecks(PackFiles):
             for entry in entries.values()
             if entry["body"].get("type") == "releases.evidence_added"
         ]
-        found: Counter[str] = Counter()
+        counts: Counter[str] = Counter()
         base = f"samples/{label}/attachments/"
         for name in names:
             if name.startswith(base):
                 digest = name[len(base) :]
                 if digest not in stated:
-                    raise Refused(f"No entry of the sample names the attachment {digest:.80}.")
+                    raise Refused(f"No entry in the sample refers to the attachment {digest:.80}.")
                 if hashes_of(self.path, [name])[0][1] != digest:
-                    raise Refused(f"The attachment {digest:.80} holds something else.")
-                found["attachments"] += 1
-        return found
+                    raise Refused(f"The attachment {digest:.80} does not match its hash.")
+                counts["attachments"] += 1
+        return counts
 
 
 # ── consistency.py ────────────────────────────────────────────────────────────────────────────────
 # Consistency proofs between two checkpoints (RFC 6962).
 
 
-def require_continued(before: Checkpoint, now: Checkpoint, path: Sequence[bytes]) -> None:
-    """Check that a tree continues an earlier one (RFC 9162, section 2.1.4.2)."""
-    if before.size == now.size and before.root == now.root and not path:
+def require_continued(before: Checkpoint, current: Checkpoint, path: Sequence[bytes]) -> None:
+    """Check that a tree extends an earlier tree (RFC 9162, section 2.1.4.2)."""
+    if before.size == current.size and before.root == current.root and not path:
         return
-    if not path or not 0 < before.size < now.size or any(len(each) != HASH for each in path):
-        raise Refused(f"It leads from no tree of {before.size} entries to one of {now.size}.")
-    # A perfect earlier tree is its own first node, and the proof leaves it out.
+    if not path or not 0 < before.size < current.size or any(len(node) != HASH for node in path):
+        raise Refused(
+            f"The proof is not valid for the tree sizes {before.size} and {current.size}."
+        )
+    # If the earlier tree is perfect, the proof omits its root, which is the first node.
     first, *rest = path if before.size & (before.size - 1) else [before.root, *path]
-    here, last = before.size - 1, now.size - 1
-    while here & 1:
-        here, last = here >> 1, last >> 1
-    if _roots_of_consistency(here, last, first, rest) != (before.root, now.root):
-        raise Refused("It leads to other roots.")
+    position, last = before.size - 1, current.size - 1
+    while position & 1:
+        position, last = position >> 1, last >> 1
+    if _roots_of_consistency(position, last, first, rest) != (before.root, current.root):
+        raise Refused("The proof does not match the root hashes.")
 
 
 def _roots_of_consistency(
-    here: int, last: int, first: bytes, rest: Sequence[bytes]
+    position: int, last: int, first: bytes, rest: Sequence[bytes]
 ) -> tuple[bytes, bytes]:
     earlier = later = first
     for sibling in rest:
         if last == 0:
-            raise Refused("It is longer than the tree is high.")
-        if here & 1 or here == last:
+            raise Refused("The proof is too long.")
+        if position & 1 or position == last:
             earlier, later = node_hash(sibling, earlier), node_hash(sibling, later)
-            while here and not here & 1:
-                here, last = here >> 1, last >> 1
+            while position and not position & 1:
+                position, last = position >> 1, last >> 1
         else:
             later = node_hash(later, sibling)
-        here, last = here >> 1, last >> 1
+        position, last = position >> 1, last >> 1
     if last != 0:
-        raise Refused("It ends below the root.")
+        raise Refused("The proof is too short.")
     return earlier, later
 
 
@@ -2983,7 +3065,7 @@ _GRANTED = (b"\x00", b"\x01")
 
 @dataclass(frozen=True)
 class Stamp:
-    """What an RFC 3161 response says; whose signature it has is not looked at."""
+    """The contents of an RFC 3161 response. Its signature is not verified."""
 
     time: str
     hash: str
@@ -2995,46 +3077,46 @@ class Stamp:
         [response] = _der(raw, _SEQUENCE)
         status, token = _der(response, _SEQUENCE, _SEQUENCE)
         if _der(status, _INTEGER)[0] not in _GRANTED:
-            raise Refused("The authority granted no time stamp.")
+            raise Refused("The authority did not grant the timestamp.")
         kind, content = _der(token, _OID, _TAGGED)
         [signed] = _der(content, _SEQUENCE)
         encapsulated = _der(signed, _INTEGER, 0x31, _SEQUENCE)[2]
         inner, content = _der(encapsulated, _OID, _TAGGED)
         if (kind, inner) != (_SIGNED_DATA, _TST_INFO):
-            raise Refused("It is no time stamp.")
+            raise Refused("The file is not a timestamp.")
         [info] = _der(_der(content, _OCTETS)[0], _SEQUENCE)
         _, _, stamped, _, time = _der(info, _INTEGER, _OID, _SEQUENCE, _INTEGER, _TIME)
         algorithm, imprint = _der(stamped, _SEQUENCE, _OCTETS)
-        named = _HASHES.get(_der(algorithm, _OID)[0])
-        if named is None:
-            raise Refused("The time stamp is over a hash that is not known here.")
-        return cls(_moment(time), named, imprint)
+        hash_name = _HASHES.get(_der(algorithm, _OID)[0])
+        if hash_name is None:
+            raise Refused("The timestamp uses an unsupported hash algorithm.")
+        return cls(_moment(time), hash_name, imprint)
 
 
 def _der(data: bytes, *tags: int) -> list[bytes]:
     """Return the contents of the first elements of DER, which must have these tags; more may follow."""
-    found, at = [], 0
+    elements, offset = [], 0
     for tag in tags:
-        if at + 2 > len(data) or data[at] != tag:
-            raise Refused("It is not in the form of a time stamp (DER).")
-        length, at = data[at + 1], at + 2
+        if offset + 2 > len(data) or data[offset] != tag:
+            raise Refused("The timestamp is not valid DER.")
+        length, offset = data[offset + 1], offset + 2
         if length & 0x80:
             size = length & 0x7F
             if not 0 < size <= 4:
-                raise Refused("It is not in the form of a time stamp (DER).")
-            length, at = int.from_bytes(data[at : at + size], "big"), at + size
-        if at + length > len(data):
-            raise Refused("The time stamp is cut short.")
-        found.append(data[at : at + length])
-        at += length
-    return found
+                raise Refused("The timestamp is not valid DER.")
+            length, offset = int.from_bytes(data[offset : offset + size], "big"), offset + size
+        if offset + length > len(data):
+            raise Refused("The timestamp is truncated.")
+        elements.append(data[offset : offset + length])
+        offset += length
+    return elements
 
 
 def _moment(raw: bytes) -> str:
-    found = re.fullmatch(rb"(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(?:\.\d{1,9})?Z", raw)
-    if found is None:
-        raise Refused("The time stamp says no time.")
-    year, month, day, hour, minute, second = (part.decode() for part in found.groups())
+    match = re.fullmatch(rb"(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(?:\.\d{1,9})?Z", raw)
+    if match is None:
+        raise Refused("The timestamp has an invalid time.")
+    year, month, day, hour, minute, second = (part.decode() for part in match.groups())
     return f"{year}-{month}-{day} {hour}:{minute}:{second} UTC"
 
 
@@ -3043,7 +3125,7 @@ def _moment(raw: bytes) -> str:
 
 
 class TimestampChecks(PackFiles):
-    """Checks that the log continues each timestamped checkpoint."""
+    """Checks that the log is consistent with each timestamped checkpoint."""
 
     def _stamps(self) -> None:
         sizes = {
@@ -3058,64 +3140,60 @@ class TimestampChecks(PackFiles):
         if sizes:
             self.report.limit(
                 "time stamps",
-                "That the authority signed them, and when, is for OpenSSL, with the authority's certificates "
-                f"from where you trust:  openssl ts -verify -CAfile ROOTS -data {STAMPED}"
-                f"{max(sizes)}/checkpoint.body -in {STAMPED}{max(sizes)}/checkpoint.tsr",
+                "The timestamp authority's signatures were not verified. Verify them with "
+                "trusted root certificates: openssl ts -verify -CAfile ROOTS -data "
+                f"{STAMPED}{max(sizes)}/checkpoint.body -in {STAMPED}{max(sizes)}/checkpoint.tsr",
             )
         else:
             self.report.limit(
                 "time stamps",
-                "The pack has no time stamp: that the log is as old as it says is the portal's word, and "
-                "that of its witnesses.",
+                "The pack has no trusted timestamp, so the log's age relies on Gatehouse and its witnesses.",
             )
 
     def _stamp(self, size: int) -> None:
-        base, now = f"{STAMPED}{size}/", self._signed_checkpoint()
+        base, current = f"{STAMPED}{size}/", self._signed_checkpoint()
         note = Note.of(self._needed(f"{base}checkpoint"))
         before = Checkpoint.of_text(note.text)
-        if (before.origin, before.size) != (now.origin, size):
-            raise Refused(
-                f"{base}checkpoint is that of {before.origin} over {before.size} entries."
-            )
+        if (before.origin, before.size) != (current.origin, size):
+            raise Refused(f"{base}checkpoint is for {before.origin} at size {before.size}.")
         self._is_signed(note, size)
-        proof = f"log/consistency/{size}-{now.size}.txt"
+        proof = f"log/consistency/{size}-{current.size}.txt"
         lines = self._needed(proof).decode("ascii", "replace").split("\n")
         try:
-            require_continued(before, now, [of_base64(line) for line in lines if line])
+            require_continued(before, current, [of_base64(line) for line in lines if line])
         except Refused as error:
             raise Refused(
-                f"{proof} does not show that this log continues the stamped checkpoint: {error}"
+                f"{proof} does not prove consistency with the timestamped checkpoint: {error}"
             ) from None
         if self._needed(f"{base}checkpoint.body") != note.text.encode():
             raise Refused(f"{base}checkpoint.body is not the text of the checkpoint.")
         token = self._needed(f"{base}checkpoint.tsr")
         stamp = Stamp.of(token)
         if hashlib.new(stamp.hash, note.text.encode()).digest() != stamp.imprint:
-            raise Refused(f"The time stamp on {size} entries is over something else.")
+            raise Refused(f"The timestamp at size {size} covers different data.")
         self.stamps[size] = (stamp.time, hashlib.sha256(token).hexdigest())
         self.report.ok(
             "time stamps",
-            f"This log continues the checkpoint over its first {size} entries, and a stamp over that one "
-            f"says {stamp.time}.",
+            f"The log is consistent with the checkpoint at size {size}, timestamped {stamp.time}.",
         )
 
     def _is_signed(self, note: Note, size: int) -> None:
-        """By a key that is trusted; or, if the log has another one now, by one that it says it had."""
+        """Require a signature by a trusted key or by an earlier key that the pack lists."""
         if note.signed_by(self.keys):
             return
         before = note.signed_by(self.own)
         if not before:
             raise Refused(
-                f"The stamped checkpoint over {size} entries is not signed by a key that is trusted here."
+                f"The timestamped checkpoint at size {size} is not signed by a trusted key."
             )
         self.report.limit(
             "time stamps",
-            f"The checkpoint over {size} entries is signed by {before[0][0]}, an earlier key by the pack's "
-            "own word; that the log continues it holds all the same.",
+            f"The checkpoint at size {size} is signed by {before[0][0]}, an earlier key known "
+            "only from the pack. The consistency proof is still valid.",
         )
 
     def _needed(self, name: str) -> bytes:
-        """Return a file without which a time stamp shows nothing."""
+        """Read a file that is required to verify a timestamp."""
         if not self.source.has(name):
             raise Refused(f"{name} is missing.")
         return read(self.source, name)
@@ -3128,10 +3206,10 @@ class TimestampChecks(PackFiles):
 class Pack(
     LogChecks, TimestampChecks, EventChecks, PopulationChecks, CompletenessChecks, SampleChecks
 ):
-    """One pack, checked from the outside inwards."""
+    """Verifies an evidence pack, from its manifest down to its samples."""
 
     def verify(self) -> None:
-        """Check everything; what fails does not keep the rest from being checked."""
+        """Run all checks, continuing after failures."""
         for name, check in (
             ("manifest", self._manifest),
             ("manifest signature", self._signature),
@@ -3159,10 +3237,10 @@ class Pack(
 
 
 class Receipt(PackFiles):
-    """The receipt of an erasure: its files, its entry in the log, and that the two agree."""
+    """Verifies an erasure receipt's files and log entry, and that they match."""
 
     def verify(self) -> None:
-        """Check everything."""
+        """Run all checks."""
         for name, check in (
             ("manifest", self._manifest),
             ("manifest signature", self._signature),
@@ -3172,47 +3250,50 @@ class Receipt(PackFiles):
                 check()
 
     def _entry(self) -> None:
-        own = [Key.of(line) for line in read(self.source, "log.vkey").decode().split("\n") if line]
-        brought = self.trust.log_keys or (self.trust.policy.logs if self.trust.policy else [])
+        pack_keys = [
+            Key.of(line) for line in read(self.source, "log.vkey").decode().split("\n") if line
+        ]
+        trusted_keys = self.trust.log_keys or (self.trust.policy.logs if self.trust.policy else [])
         index, path, note = proof_of(read(self.source, "entry.tlog-proof"))
-        keys = brought or own
-        seen = check_checkpoint(self.report, note, keys, self.trust.policy, pinned=bool(brought))
+        keys = trusted_keys or pack_keys
+        checkpoint = check_checkpoint(
+            self.report, note, keys, self.trust.policy, pinned=bool(trusted_keys)
+        )
         raw = read(self.source, "entry.json")
-        if root_of_inclusion(index, seen.size, leaf_hash(raw), path) != seen.root:
+        if root_of_inclusion(index, checkpoint.size, leaf_hash(raw), path) != checkpoint.root:
             raise Refused(f"entry.json is not entry {index} of this log.")
         self._agrees(entry_of(raw), json_of(read(self.source, "receipt.json")))
 
     def _agrees(self, entry: dict[str, Any], stated: dict[str, Any]) -> None:
         if stated.get("receipt") != "gatehouse.erasure-receipt/v1":
-            raise Refused("receipt.json is not of the version that this program knows.")
+            raise Refused("receipt.json has an unsupported version.")
         body = entry["body"]
         if body.get("type") != "audit.erased":
             raise Refused(
-                f"The entry says {body.get('type')!r:.60}, not that something was erased."
+                f"The entry has the type {body.get('type')!r:.60} and does not record an erasure."
             )
         data = body["data"]
         listing = read(self.source, "commitments.jsonl", 64 * SMALL)
-        for what, said, found in (
+        for label, claimed, logged in (
             ("event", stated["event"], entry["id"]),
             ("subject", stated["subject"], data["subject_id"]),
             ("basis", stated["basis"], data["basis"]),
-            ("who asked", stated["requested_by"], data["requested_by"]),
-            ("who confirmed", stated["confirmed_by"], data["confirmed_by"]),
-            ("what was erased", stated["erased"], data["counts"]),
+            ("requester", stated["requested_by"], data["requested_by"]),
+            ("confirming user", stated["confirmed_by"], data["confirmed_by"]),
+            ("erased items", stated["erased"], data["counts"]),
             ("hash", stated["commitments_sha256"], data["commitments_sha256"]),
             ("list", hashlib.sha256(listing).hexdigest(), data["commitments_sha256"]),
             ("number", listing.count(b"\n"), data["commitments"]),
         ):
-            if said != found:
-                raise Refused(f"The receipt and the log's entry differ: {what}.")
+            if claimed != logged:
+                raise Refused(f"The receipt does not match the log entry: {label}.")
         self.report.ok(
             "entry",
-            f"The log says that the data of {data['subject_id']} was erased at {entry['at']}, and that "
-            f"{data['commitments']} commitments open nothing any more: those that the receipt lists.",
+            f"The log records that the data of {data['subject_id']} was erased at {entry['at']}, "
+            f"and that the {data['commitments']} commitments listed in the receipt can no longer "
+            "be opened.",
         )
-        self.report.limit(
-            "entry", "That nobody kept a copy of the key or of the data, no receipt can show."
-        )
+        self.report.limit("entry", "A receipt cannot prove that no copy of the key or data exists.")
 
 
 # ── main.py ───────────────────────────────────────────────────────────────────────────────────────
@@ -3226,7 +3307,7 @@ _CONCLUSIONS = {
 
 
 def verify(path: str, trust: Trust, *, entry: str | None = None, jobs: int = 1) -> Report:
-    """Check what is there, whichever of the three it is."""
+    """Verify a pack, receipt, log directory or proof."""
     report, workers = Report(), Workers(jobs)
     try:
         with Check(report, "contents"):
@@ -3240,25 +3321,25 @@ def verify(path: str, trust: Trust, *, entry: str | None = None, jobs: int = 1) 
 def _verify_what_it_is(
     report: Report, path: str, trust: Trust, entry: str | None, workers: Workers
 ) -> None:
-    where = Path(path)
-    if not where.exists():
-        raise Absent(f"There is no {path}.")
-    if where.is_dir() and not (where / MANIFEST).exists() and (where / "checkpoint").exists():
+    target = Path(path)
+    if not target.exists():
+        raise Absent(f"{path} does not exist.")
+    if target.is_dir() and not (target / MANIFEST).exists() and (target / "checkpoint").exists():
         verify_log(report, path, trust, workers)
-    elif where.is_dir() or zipfile.is_zipfile(path):
+    elif target.is_dir() or zipfile.is_zipfile(path):
         kind = Receipt if source_at(path).has("receipt.json") else Pack
         kind(report, path, trust, workers).verify()
     elif _small_file(path).startswith(b"c2sp.org/tlog-proof@"):
         verify_proof(report, path, entry, trust)
     else:
-        raise Absent(f"{path} is neither a pack, nor a log's directory, nor a proof.")
+        raise Absent(f"{path} is not an evidence pack, a log directory or a proof.")
 
 
 def _keys_given(texts: list[str]) -> list[Key]:
     keys = []
     for text in texts:
-        whole = _small_file(text).decode() if Path(text).is_file() else text
-        keys += [Key.of(line) for line in whole.splitlines() if line.strip()]
+        contents = _small_file(text).decode() if Path(text).is_file() else text
+        keys += [Key.of(line) for line in contents.splitlines() if line.strip()]
     return keys
 
 
@@ -3268,16 +3349,22 @@ def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
         description=__doc__,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    parser.add_argument("path", help="a pack (ZIP or folder), a log's directory, or a .tlog-proof")
+    parser.add_argument(
+        "path", help="an evidence pack (ZIP or folder), a log directory or a .tlog-proof file"
+    )
     parser.add_argument("--log-key", action="append", default=[], metavar="KEY")
     parser.add_argument("--policy", metavar="FILE")
     parser.add_argument("--signers", metavar="FILE")
     parser.add_argument("--earlier", metavar="FILE")
     parser.add_argument("--entry", metavar="FILE")
-    parser.add_argument("--forms", action="store_true", help="read every entry of a whole log")
+    parser.add_argument(
+        "--forms", action="store_true", help="check that every entry is canonical JSON"
+    )
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, metavar="N")
-    parser.add_argument("--json", action="store_true", help="write one JSON document")
-    parser.add_argument("--strict", action="store_true", help="a limit is a thing not checked")
+    parser.add_argument("--json", action="store_true", help="print the results as JSON")
+    parser.add_argument(
+        "--strict", action="store_true", help="treat limits as checks that could not run"
+    )
     return parser.parse_args(argv)
 
 
@@ -3301,39 +3388,41 @@ def main(argv: Sequence[str] | None = None) -> int:
     try:
         trust = _trust(options)
     except (Refused, OSError, ValueError) as error:
-        sys.stderr.write(f"gatehouse_verify: what you gave to check with cannot be used: {error}\n")
+        sys.stderr.write(f"gatehouse_verify: cannot load the given keys or files: {error}\n")
         return NOT_CHECKED
     report = verify(options.path, trust, entry=options.entry, jobs=max(1, options.jobs))
     status = report.status(strict=options.strict)
     if options.json:
         findings = [
-            {"kind": kind, "check": check, "sentence": sentence}
-            for kind, check, sentence in report.all_findings()
+            {"kind": kind, "check": check, "sentence": message}
+            for kind, check, message in report.all_findings()
         ]
         document = {"status": status, "conclusion": _CONCLUSIONS[status], "findings": findings}
         _write(json.dumps(document, indent=2, ensure_ascii=True))
         return status
     lines = [
-        _printable(f"{_MARKS[kind]}  {check}: {sentence}")
-        for kind, check, sentence in report.all_findings()
+        _printable(f"{_MARKS[kind]}  {check}: {message}")
+        for kind, check, message in report.all_findings()
     ]
     _write("\n".join([*lines, _CONCLUSIONS[status]]))
     return status
 
 
 def _write(text: str) -> None:
-    """Write to standard output, as far as somebody reads: after ``| head`` the status is still true."""
+    """Write to standard output, ignoring a closed pipe so that the exit status stays correct."""
     try:
         sys.stdout.write(text + "\n")
         sys.stdout.flush()
     except BrokenPipeError:
-        # What Python writes once more at its end must not fail there.
+        # Keep Python's final flush from failing at exit.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 
 
 def _printable(text: str) -> str:
-    """Return the text without what would move the cursor of a terminal."""
-    return "".join(each if each.isprintable() else repr(each)[1:-1] for each in text)
+    """Escape terminal control characters."""
+    return "".join(
+        character if character.isprintable() else repr(character)[1:-1] for character in text
+    )
 
 
 if __name__ == "__main__":

@@ -26,11 +26,11 @@ class Answer(Protocol):
 
     @property
     def status(self) -> int:
-        """The status of HTTP."""
+        """The HTTP status code."""
 
     @property
     def text(self) -> str:
-        """The body."""
+        """The response body."""
 
 
 Post = Callable[[str, bytes], Answer]

@@ -13,10 +13,10 @@ from audit.verify.src.witness_policy import Policy
 
 @dataclass
 class Trust:
-    """What the caller brought along; whatever is missing is taken from what is checked.
+    """Trust roots supplied by the user. Missing ones are taken from the input being verified.
 
     Attributes:
-        forms: look at every entry of a whole log, not only at those of a pack's lists and samples.
+        forms: Check that every entry of a full log is canonical, not only listed and sampled ones.
     """
 
     log_keys: list[Key] = field(default_factory=list)
@@ -29,29 +29,31 @@ class Trust:
 def check_checkpoint(
     report: Report, raw: bytes, keys: list[Key], policy: Policy | None, *, pinned: bool
 ) -> Checkpoint:
-    """Check a checkpoint's signatures and, by a policy, its cosignatures."""
+    """Verify a checkpoint's signatures and, given a policy, its cosignatures."""
     note = Note.of(raw)
-    seen = Checkpoint.of_text(note.text)
+    checkpoint = Checkpoint.of_text(note.text)
     witnesses = list(policy.witnesses.values()) if policy else []
     signed = note.signed_by([*keys, *witnesses])
     logs = [key for key, _ in signed if key in keys]
     if not logs:
         names = ", ".join(map(str, keys)) or "none was given"
-        raise Refused(f"The checkpoint is not signed by a key that is trusted here ({names}).")
-    # A cosigner has a name of its own, and its signature says whose checkpoint it is over.
+        raise Refused(f"The checkpoint is not signed by a trusted key ({names}).")
+    # A cosigning key has its own name, and its signature already covers the log's origin.
     for key in logs:
-        if key.type == ED25519 and key.name != seen.origin:
-            raise Refused(f"The checkpoint is of the log {seen.origin}, and signed by {key}.")
-    said = f"{seen.origin} had {seen.size} entries under the root {seen.root.hex()}"
-    report.ok("checkpoint", f"{said}; signed by {', '.join(map(str, logs))}.")
+        if key.type == ED25519 and key.name != checkpoint.origin:
+            raise Refused(
+                f"The checkpoint belongs to the log {checkpoint.origin} but is signed by {key}."
+            )
+    summary = f"{checkpoint.origin} had {checkpoint.size} entries with the root hash {checkpoint.root.hex()}"
+    report.ok("checkpoint", f"{summary}; signed by {', '.join(map(str, logs))}.")
     if not pinned:
         report.limit(
             "checkpoint",
-            "The log's key came with what it signs: compare it with the one that the operator published, "
-            f"or give it as --log-key. It is {logs[0]}.",
+            "The log's key was taken from the input. Compare it with the operator's published "
+            f"key, or pass that key with --log-key. The key is {logs[0]}.",
         )
     _check_witnesses(report, policy, [(key, time) for key, time in signed if key in witnesses])
-    return seen
+    return checkpoint
 
 
 def _check_witnesses(
@@ -60,41 +62,46 @@ def _check_witnesses(
     cosigned = [(key, time) for key, time in cosigned if time is not None]
     names = ", ".join(f"{key.name} at {time}" for key, time in cosigned)
     if policy is None or policy.quorum == "none":
-        seen = f" Cosigned by {names}." if names else ""
+        cosigned_text = f" Cosigned by {names}." if names else ""
         report.limit(
             "witnesses",
-            "No policy asks for witnesses, so nothing here shows that others saw the same log, or that it "
-            f"is as old as it says.{seen}",
+            "No policy requires witnesses, so there is no independent proof of the log's "
+            f"contents or age.{cosigned_text}",
         )
     elif policy.is_met_by([key for key, _ in cosigned]):
-        report.ok("witnesses", f"The quorum {policy.quorum} saw this checkpoint: {names}.")
+        report.ok(
+            "witnesses", f"The witness quorum {policy.quorum} cosigned this checkpoint: {names}."
+        )
     else:
         raise Refused(
-            f"The policy asks for the quorum {policy.quorum}; cosigned by {names or 'nobody'}."
+            f"The witness quorum {policy.quorum} is not met. Cosigned by {names or 'no witness'}."
         )
 
 
 def check_earlier(
-    report: Report, raw: bytes, keys: list[Key], now: Checkpoint, tree: Tree, *, whole: bool
+    report: Report, raw: bytes, keys: list[Key], current: Checkpoint, tree: Tree, *, whole: bool
 ) -> None:
-    """Check that the tree continues a checkpoint that the caller kept; a pack is as old as its request."""
+    """Check that the tree extends an earlier checkpoint. A pack may predate that checkpoint."""
     note = Note.of(raw)
-    before = Checkpoint.of_text(note.text)
+    earlier = Checkpoint.of_text(note.text)
     if not note.signed_by(keys):
-        raise Refused("The earlier checkpoint is not signed by a key that is trusted here.")
-    if before.origin != now.origin:
-        raise Refused(f"The earlier checkpoint is of another log, {before.origin}.")
-    if before.size > now.size:
+        raise Refused("The earlier checkpoint is not signed by a trusted key.")
+    if earlier.origin != current.origin:
+        raise Refused(f"The earlier checkpoint belongs to a different log, {earlier.origin}.")
+    if earlier.size > current.size:
         if whole:
-            raise Refused(f"The log shrank: it had {before.size} entries, and now {now.size}.")
+            raise Refused(f"The log shrank from {earlier.size} to {current.size} entries.")
         raise Absent(
-            f"The checkpoint that you kept is newer than the pack: it has {before.size} entries, the pack's "
-            f"{now.size}. Whether the log continues the pack's, a copy of the log shows: verify that "
-            "with the pack's log/checkpoint as --earlier."
+            f"Your checkpoint ({earlier.size} entries) is newer than the pack ({current.size} "
+            "entries). To check consistency, verify a copy of the log and pass the pack's "
+            "log/checkpoint with --earlier."
         )
-    if tree.root_at(before.size) != before.root:
+    if tree.root_at(earlier.size) != earlier.root:
         raise Refused(
-            f"The first {before.size} entries are others than the earlier checkpoint says: "
-            "the log was rewritten, or there are two of it."
+            f"The first {earlier.size} entries do not match the earlier checkpoint. The log was "
+            "rewritten or forked."
         )
-    report.ok("earlier checkpoint", f"This log continues the one of {before.size} entries.")
+    report.ok(
+        "earlier checkpoint",
+        f"The log is consistent with the earlier checkpoint of {earlier.size} entries.",
+    )

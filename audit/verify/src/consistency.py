@@ -9,35 +9,37 @@ from audit.verify.src.merkle import HASH, node_hash
 from audit.verify.src.notes import Checkpoint
 
 
-def require_continued(before: Checkpoint, now: Checkpoint, path: Sequence[bytes]) -> None:
-    """Check that a tree continues an earlier one (RFC 9162, section 2.1.4.2)."""
-    if before.size == now.size and before.root == now.root and not path:
+def require_continued(before: Checkpoint, current: Checkpoint, path: Sequence[bytes]) -> None:
+    """Check that a tree extends an earlier tree (RFC 9162, section 2.1.4.2)."""
+    if before.size == current.size and before.root == current.root and not path:
         return
-    if not path or not 0 < before.size < now.size or any(len(each) != HASH for each in path):
-        raise Refused(f"It leads from no tree of {before.size} entries to one of {now.size}.")
-    # A perfect earlier tree is its own first node, and the proof leaves it out.
+    if not path or not 0 < before.size < current.size or any(len(node) != HASH for node in path):
+        raise Refused(
+            f"The proof is not valid for the tree sizes {before.size} and {current.size}."
+        )
+    # If the earlier tree is perfect, the proof omits its root, which is the first node.
     first, *rest = path if before.size & (before.size - 1) else [before.root, *path]
-    here, last = before.size - 1, now.size - 1
-    while here & 1:
-        here, last = here >> 1, last >> 1
-    if _roots_of_consistency(here, last, first, rest) != (before.root, now.root):
-        raise Refused("It leads to other roots.")
+    position, last = before.size - 1, current.size - 1
+    while position & 1:
+        position, last = position >> 1, last >> 1
+    if _roots_of_consistency(position, last, first, rest) != (before.root, current.root):
+        raise Refused("The proof does not match the root hashes.")
 
 
 def _roots_of_consistency(
-    here: int, last: int, first: bytes, rest: Sequence[bytes]
+    position: int, last: int, first: bytes, rest: Sequence[bytes]
 ) -> tuple[bytes, bytes]:
     earlier = later = first
     for sibling in rest:
         if last == 0:
-            raise Refused("It is longer than the tree is high.")
-        if here & 1 or here == last:
+            raise Refused("The proof is too long.")
+        if position & 1 or position == last:
             earlier, later = node_hash(sibling, earlier), node_hash(sibling, later)
-            while here and not here & 1:
-                here, last = here >> 1, last >> 1
+            while position and not position & 1:
+                position, last = position >> 1, last >> 1
         else:
             later = node_hash(later, sibling)
-        here, last = here >> 1, last >> 1
+        position, last = position >> 1, last >> 1
     if last != 0:
-        raise Refused("It ends below the root.")
+        raise Refused("The proof is too short.")
     return earlier, later

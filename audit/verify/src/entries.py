@@ -23,16 +23,16 @@ _CANONICAL = json.JSONEncoder(sort_keys=True, separators=(",", ":"), ensure_asci
 
 
 def entry_of(raw: bytes) -> dict[str, Any]:
-    """Return an entry. Its canonical form is checked: then its bytes say one thing only."""
+    """Parse an entry and check that it is canonical, and therefore unambiguous."""
     try:
         entry = _ENTRIES.decode(raw.decode())
-        form = _CANONICAL.encode(entry)
+        canonical = _CANONICAL.encode(entry)
     except (ValueError, RecursionError) as error:
-        raise Refused(f"An entry is not JSON: {error!r:.120}.") from error
+        raise Refused(f"An entry is not valid JSON: {error!r:.120}.") from error
     if not isinstance(entry, dict) or entry.keys() != _MEMBERS or entry["v"] != 1:
-        raise Refused("An entry has not the members that an entry has.")
-    if form.encode("utf-8", "surrogatepass") != raw:
-        raise Refused(f"The entry {entry['id']!r:.40} is not in its canonical form (RFC 8785).")
+        raise Refused("An entry has missing or unexpected fields.")
+    if canonical.encode("utf-8", "surrogatepass") != raw:
+        raise Refused(f"The entry {entry['id']!r:.40} is not canonical JSON (RFC 8785).")
     if not isinstance(entry["body"], dict) or not isinstance(entry["seq"], int):
         raise Refused(f"The entry {entry['id']!r:.40} has no body.")
     return entry
@@ -46,6 +46,6 @@ def _require_form(number: int, entry: bytes) -> None:
 
 
 def _tail_of(entry: bytes) -> re.Match[bytes] | None:
-    """Return what stands at an entry's end. Quotes inside strings are escaped, so its last id is its own."""
-    begins = entry.rfind(b'"id":"')
-    return None if begins < 0 else _TAIL.fullmatch(entry, begins)
+    """Match the fields at an entry's end. Quotes in strings are escaped, so the last ID is the entry's."""
+    start = entry.rfind(b'"id":"')
+    return None if start < 0 else _TAIL.fullmatch(entry, start)

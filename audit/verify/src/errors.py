@@ -4,8 +4,8 @@ from __future__ import annotations
 
 
 class Refused(Exception):
-    """What was read contradicts itself, its signature or its format: something is wrong."""
+    """A check failed: the input contradicts itself, its signature or its format."""
 
 
 class Absent(Exception):
-    """Something that a check needs is not there: the check could not be made."""
+    """A check could not run because a required input is missing."""

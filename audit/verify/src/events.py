@@ -39,12 +39,12 @@ _READ_WHOLE = frozenset(
         "releases.submitted",
     }
 )
-"""Events from which the story of a change is told anew."""
+"""The event types needed to replay a change request's history."""
 
 
 @dataclass(frozen=True)
 class Event:
-    """What is taken from an entry. ``body`` is kept only where the story of a change needs it."""
+    """The relevant parts of an entry. ``body`` is set only for events that are replayed."""
 
     index: int
     leaf: bytes
@@ -56,13 +56,13 @@ class Event:
     body: dict[str, Any] | None
     step: tuple[Any, Any]
     rows: tuple[tuple[str, str, str], ...] = ()
-    """What it says of the rows that name it, by their list (``rows_of_entry``)."""
+    """The CSV rows that the entry implies, by population file."""
     flaw: str = ""
-    """Why it is not the entry that was recorded. What it says counts for nothing then."""
+    """Why the entry differs from the recorded one. If set, its contents are ignored."""
 
     @classmethod
     def of_flawed(cls, line: bytes, flaw: str) -> Event:
-        """Return the place of an entry that was edited, so that nothing else is blamed for it."""
+        """Return a placeholder for a modified entry, so that it causes no follow-up errors."""
         at = line.rfind(b',"index":')
         end = _LINE_END.fullmatch(line, at) if at > 0 else None
         tail = _TAIL.search(line, 0, at) if end else None
@@ -75,20 +75,20 @@ class Event:
 
     @classmethod
     def of_line(cls, line: bytes) -> Event:
-        """Read a line of an events.jsonl: ``{"entry":…,"index":…,"leaf_hash":…}``."""
+        """Parse a line of events.jsonl: ``{"entry":…,"index":…,"leaf_hash":…}``."""
         at = line.rfind(b',"index":')
         end = _LINE_END.fullmatch(line, at) if at > 0 else None
         if end is None or not line.startswith(b'{"entry":'):
-            raise Refused(f"A line of the events is none: {line[:60]!r}…")
+            raise Refused(f"Invalid line in events.jsonl: {line[:60]!r}…")
         raw = line[9:at]
         leaf = leaf_hash(raw)
         if leaf.hex().encode() != end[2]:
-            raise Refused(f"The entry with the index {end[1].decode()} has another leaf hash.")
+            raise Refused(f"Entry {end[1].decode()} does not match its leaf hash.")
         return cls.of_entry(int(end[1]), leaf, entry_of(raw))
 
     @classmethod
     def of_entry(cls, index: int, leaf: bytes, entry: dict[str, Any]) -> Event:
-        """Take from an entry what is needed."""
+        """Extract the relevant parts of an entry."""
         body, data = entry["body"], entry["body"].get("data") or {}
         kind = body.get("type")
         return cls(
@@ -106,7 +106,7 @@ class Event:
 
 
 def events_of_block(block: bytes) -> list[Event] | str:
-    """Return the events of some lines, or what is wrong with one that has not even a place."""
+    """Parse a block of lines. Return an error message if a line's index is unreadable."""
     try:
         return [_event_of(line) for line in block.split(b"\n") if line]
     except Refused as error:
@@ -119,20 +119,20 @@ def _event_of(line: bytes) -> Event:
     except Refused as error:
         return Event.of_flawed(line, str(error))
     except (AttributeError, TypeError, KeyError, RecursionError) as error:
-        return Event.of_flawed(line, f"An entry has not the shape of an entry: {error!r:.120}.")
+        return Event.of_flawed(line, f"An entry has an invalid structure: {error!r:.120}.")
 
 
 def blocks_of(stream: IO[bytes]) -> Iterator[bytes]:
-    """Yield a file's lines, many at a time."""
+    """Yield a file in blocks of complete lines."""
     rest = b""
     while True:
         data = stream.read(1 << 20)
         if not data:
             break
-        whole, gap, rest = (rest + data).rpartition(b"\n")
-        if gap:
-            yield whole
+        block, separator, rest = (rest + data).rpartition(b"\n")
+        if separator:
+            yield block
         elif len(rest) > 1 << 21:
-            raise Refused("A line is longer than any entry.")
+            raise Refused("A line exceeds the maximum entry size.")
     if rest:
-        raise Refused("The last line is cut short.")
+        raise Refused("The last line is truncated.")

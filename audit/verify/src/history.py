@@ -12,16 +12,16 @@ from audit.verify.src.report import Report
 from audit.verify.src.rules import BEGAN, EMERGENCY, OVER, REVIEWED, RULES, RULES_MET, RULES_NOT_MET
 
 _REQUIRED = re.compile(r"([0-9]+) of [a-z0-9]")
-"""Of "1 of engineering, 2 of security"."""
+"""Matches the counts in "1 of engineering, 2 of security"."""
 
 
-def _yes(holds: object) -> str:
-    return "Y" if holds else "N"
+def _yes(condition: object) -> str:
+    return "Y" if condition else "N"
 
 
 @dataclass
 class Change:
-    """What the entries say about one change request."""
+    """A change request as reconstructed from its entries."""
 
     number: int
     index: int
@@ -39,7 +39,7 @@ class Change:
     began_at: str = ""
     deployed_at: str = ""
     approvals: dict[Any, tuple[Any, Any, str]] = field(default_factory=dict)
-    """Those that stand: by whom, on which statement, when."""
+    """The valid approvals as (approver, approval statement, time)."""
     signed: dict[Any, tuple[str, str]] = field(default_factory=dict)
     counted: set[Any] = field(default_factory=set)
     deployments: dict[Any, bool] = field(default_factory=dict)
@@ -47,30 +47,30 @@ class Change:
 
     @property
     def requester(self) -> Any:
-        """The pseudonym of who asked."""
+        """The requester's pseudonym."""
         return self.body["actor"]["id"]
 
     @property
     def is_over(self) -> bool:
-        """Whether nobody signs it or carries it out any more; it may still be rolled back or reviewed."""
+        """Whether approvals and deployments are final. A rollback or review may still follow."""
         return self.state in OVER and self.deployments.keys() <= self.endings.keys()
 
     @property
     def data(self) -> dict[str, Any]:
-        """What was asked for."""
-        found: dict[str, Any] = self.body.get("data") or {}
-        return found
+        """The data of the submission event."""
+        data: dict[str, Any] = self.body.get("data") or {}
+        return data
 
     def is_void(self, approval: str) -> bool:
-        """Return whether a yes was taken back, by its number as a list has it."""
-        said_yes = {
+        """Return whether an approval, identified by its ID in the CSV file, was invalidated."""
+        approved = {
             str(key) for key, (_, decision) in self.signed.items() if decision == "approved"
         }
-        return approval in said_yes and approval not in map(str, self.approvals)
+        return approval in approved and approval not in map(str, self.approvals)
 
 
 class Story:
-    """Takes events in the order of the log and says what must not have happened."""
+    """Replays events in log order and reports rule violations."""
 
     def __init__(self, report: Report) -> None:
         self._report = report
@@ -106,26 +106,26 @@ class Story:
         }
 
     def tell(self, event: Event) -> None:
-        """Take the next event."""
+        """Process the next event."""
         self._count(event)
         if event.flaw:
             self.flawed.add(event.stream)
         if event.stream in self.flawed:
-            return  # a story with a hole would blame what is whole
+            return  # an incomplete history would cause false errors
         change = self._change_of(event)
         if change is not None:
             self._step(change, event)
-        then = self._then.get(event.type)
-        if then is None or event.body is None:
+        handler = self._then.get(event.type)
+        if handler is None or event.body is None:
             return
         try:
-            then(change, event, event.body, event.body.get("data") or {})
+            handler(change, event, event.body, event.body.get("data") or {})
         except (AttributeError, LookupError, TypeError) as error:
-            # Whoever records past the portal may give it any shape, and keeps nobody from telling the rest.
+            # An event inserted directly into the database can have any structure and must not stop
+            # the replay.
             self._wrong(
                 "events",
-                f"Entry {event.index} ({event.type}) has another shape than the portal gives it: "
-                f"{error!r:.80}.",
+                f"Entry {event.index} ({event.type}) has an unexpected structure: {error!r:.80}.",
             )
 
     def _count(self, event: Event) -> None:
@@ -133,9 +133,9 @@ class Story:
         if last is None and event.seq != 1:
             self.cut.add(event.stream)
             if event.stream.startswith("change-request/"):
-                self._wrong("streams", f"{event.stream} begins with its event {event.seq}, not 1.")
+                self._wrong("streams", f"{event.stream} starts at event {event.seq} instead of 1.")
         elif last is not None and event.seq != last + 1:
-            self._wrong("streams", f"{event.stream} goes from {last} to {event.seq}.")
+            self._wrong("streams", f"{event.stream} jumps from event {last} to {event.seq}.")
         self.streams[event.stream] = event.seq
 
     def _change_of(self, event: Event) -> Change | None:
@@ -165,12 +165,14 @@ class Story:
             return
         if change.state is not None and before != change.state:
             self._wrong(
-                "life cycle", f"CR-{change.number} was {change.state}, and then left {before}."
+                "life cycle",
+                f"CR-{change.number} was in state {change.state}, but its next transition starts "
+                f"from {before}.",
             )
         change.state = after
 
-    def _wrong(self, check: str, sentence: str) -> None:
-        self._report.wrong(check, sentence)
+    def _wrong(self, check: str, message: str) -> None:
+        self._report.wrong(check, message)
 
     def _registered(self, _c: Any, _e: Event, body: dict[str, Any], data: dict[str, Any]) -> None:
         if data.get("kind") == "model":
@@ -187,7 +189,7 @@ class Story:
         actor = body["actor"]["id"]
         decision = e.type.rpartition(".")[2]
         change.signed[data.get("approval")] = (actor, decision)
-        # Whoever rejects takes back what they approved before.
+        # A new decision replaces the approver's earlier approval.
         for approval, (signer, *_) in list(change.approvals.items()):
             if signer == actor:
                 del change.approvals[approval]
@@ -202,7 +204,9 @@ class Story:
     def _checking(self, change: Change | None, _e: Event, _b: Any, data: dict[str, Any]) -> None:
         if change is not None:
             change.granted, change.required = False, None
-            change.statement = data.get("statement_digest")  # older entries do not name the new one
+            change.statement = data.get(
+                "statement_digest"
+            )  # older entries do not include the new digest
 
     def _asked(self, change: Change | None, _e: Event, _b: Any, data: dict[str, Any]) -> None:
         if change is not None:
@@ -224,14 +228,16 @@ class Story:
         self._places[body["object"]["label"]]["tier"] = data["tier"]
 
     def _place_changed(self, _c: Any, _e: Event, body: dict[str, Any], data: Any) -> None:
-        place = body["object"]["label"]
+        environment = body["object"]["label"]
         if "name" in data["changed"]:
-            project = place.rpartition("/")[0]
-            self._places[place] = self._places.pop(f"{project}/{data['changed']['name'][0]}", {})
+            project = environment.rpartition("/")[0]
+            self._places[environment] = self._places.pop(
+                f"{project}/{data['changed']['name'][0]}", {}
+            )
             for former in data.get("former_names", ()):
-                self._places[f"{project}/{former}"] = self._places[place]
+                self._places[f"{project}/{former}"] = self._places[environment]
         if "tier" in data["changed"]:
-            self._places[place]["tier"] = data["changed"]["tier"][1]
+            self._places[environment]["tier"] = data["changed"]["tier"][1]
 
     def _activated(self, _c: Any, _e: Event, body: dict[str, Any], data: Any) -> None:
         policies = self._places[body["object"]["label"]].setdefault("policies", set())
@@ -242,14 +248,14 @@ class Story:
             return
         change.granted, change.met_at = True, event.at
         change.counted = set()
-        for each in data.get("counted") or []:
-            approval = each.get("approval")
+        for item in data.get("counted") or []:
+            approval = item.get("approval")
             actor, statement, _ = change.approvals.get(approval, (None, None, ""))
             if actor is None or statement != data.get("statement_digest"):
                 self._wrong(
                     "approvals",
-                    f"CR-{change.number} counted the approval {approval}, which does not stand "
-                    "in the entries before it, or is of another statement.",
+                    f"CR-{change.number} counted approval {approval}, which was not valid at that "
+                    "point or covers a different approval statement.",
                 )
                 continue
             change.counted.add(actor)
@@ -260,11 +266,15 @@ class Story:
         if label not in self._sealers:
             self._unsealed += 1
         models = {self._models.get(digest) for digest in self._contents.get(label, [])}
-        for what, who in (("asked for", {change.requester}), ("sealed", {self._sealers.get(label)}),
-                          ("registered a model in", models)):  # fmt: skip
-            if actor in who:
+        for action, actors in (
+            ("requested", {change.requester}),
+            ("created the release of", {self._sealers.get(label)}),
+            ("registered a model in", models),
+        ):
+            if actor in actors:
                 self._wrong(
-                    "separation of duties", f"{actor} {what} CR-{change.number} and signed it."
+                    "separation of duties",
+                    f"{actor} {action} CR-{change.number} and also approved it.",
                 )
 
     def _started(self, change: Change | None, _e: Event, body: dict[str, Any], _d: Any) -> None:
@@ -282,32 +292,34 @@ class Story:
             change.reviewed = True
 
     def cells_of(self, change: Change) -> dict[str, Any]:
-        """Return what the entries say of a change's row; None where they say nothing."""
+        """Return the expected CSV values for a change request, with None for unknown values."""
         label = f"{change.body.get('project')} {change.data.get('release')}"
-        place = self._places.get(
+        environment = self._places.get(
             f"{change.body.get('project')}/{change.data.get('environment')}", {}
         )
-        sealer = self._sealers.get(label)
-        people = {who for who, *_ in change.approvals.values()}
+        creator = self._sealers.get(label)
+        approvers = {approver for approver, *_ in change.approvals.values()}
         times = [at for *_, at in change.approvals.values()]
         begun = change.deployments.values()
         return {
             "project": change.body.get("project"),
             "environment": change.data.get("environment"),
-            "tier": place.get("tier"),
+            "tier": environment.get("tier"),
             "kind": change.data.get("kind"),
             "release": change.data.get("release"),
             "content_digest": change.data.get("content_digest"),
             "requested_by": change.requester,
             "requested_at": change.at,
-            "sealed_by": sealer,
+            "sealed_by": creator,
             "state": change.state,
             "statement_digest": change.statement,
             "approvals_required": change.required,
             "approvals_given": len(change.approvals),
-            "approved_by": " ".join(sorted(map(str, people))),
-            "approver_is_requester": _yes(change.requester in people) if people else "",
-            "approver_is_sealer": (_yes(sealer in people) if people else "") if sealer else None,
+            "approved_by": " ".join(sorted(map(str, approvers))),
+            "approver_is_requester": _yes(change.requester in approvers) if approvers else "",
+            "approver_is_sealer": (_yes(creator in approvers) if approvers else "")
+            if creator
+            else None,
             "first_approved_at": min(times, default=""),
             "last_approved_at": max(times, default=""),
             "rules_met_at": change.met_at,
@@ -319,41 +331,48 @@ class Story:
         }
 
     def is_in(self, change: Change, scope: dict[str, Any]) -> bool:
-        """Return whether the scope of a pack takes it in, under any name that its environment had."""
-        project, wanted = change.body.get("project"), scope.get("change_requests")
-        asked, then = scope.get("environment"), change.data.get("environment")
-        is_same = self._places[f"{project}/{asked}"] is self._places[f"{project}/{then}"]
+        """Return whether a change request is in the pack's scope, allowing for renamed environments."""
+        project, numbers = change.body.get("project"), scope.get("change_requests")
+        scope_environment, change_environment = (
+            scope.get("environment"),
+            change.data.get("environment"),
+        )
+        is_same = (
+            self._places[f"{project}/{scope_environment}"]
+            is self._places[f"{project}/{change_environment}"]
+        )
         return (
             scope.get("project") in (None, project)
-            and (asked is None or is_same)
-            and (wanted is None or change.number in wanted)
+            and (scope_environment is None or is_same)
+            and (numbers is None or change.number in numbers)
         )
 
     def policies_of(self, change: Change) -> set[tuple[Any, Any]]:
-        """Return each policy that was ever in force where the change went, with its digest."""
-        place = f"{change.body.get('project')}/{change.data.get('environment')}"
-        found: set[tuple[Any, Any]] = self._places.get(place, {}).get("policies", set())
-        return found
+        """Return every policy ever active in the change's environment, with its digest."""
+        environment = f"{change.body.get('project')}/{change.data.get('environment')}"
+        policies: set[tuple[Any, Any]] = self._places.get(environment, {}).get("policies", set())
+        return policies
 
     def conclude(self) -> None:
-        """Say what held."""
+        """Report the checks that passed."""
         report = self._report
         approved = sum(1 for change in self.changes.values() if change.counted)
         deployed = sum(1 for change in self.changes.values() if change.deployments)
         if not report.is_wrong("streams"):
-            report.ok("streams", f"{len(self.streams)} streams count up without a gap.")
+            report.ok("streams", f"{len(self.streams)} streams are numbered without gaps.")
         if not report.is_wrong("life cycle"):
-            report.ok("life cycle", "Every change left the state that it had entered.")
+            report.ok("life cycle", "All state transitions of change requests are consistent.")
         if not (report.is_wrong("separation of duties") or report.is_wrong("approvals")):
             report.ok(
                 "separation of duties",
-                f"{RULES['separation of duties']}: of {len(self.changes)} changes, {approved} counted "
-                "signatures; every one stood, and none was by who registered a model in it either.",
+                f"{RULES['separation of duties']}: {approved} of {len(self.changes)} changes "
+                "counted approvals. All were valid, and no approver registered a model in the "
+                "release.",
             )
         if not report.is_wrong("approval before deployment"):
             report.ok(
                 "approval before deployment",
-                f"{RULES['approval before deployment']}: {deployed} changes, in the order of the log.",
+                f"{RULES['approval before deployment']}: {deployed} changes, checked in log order.",
             )
         self._conclude_limits()
 
@@ -364,27 +383,29 @@ class Story:
             for change in self.changes.values()
             if change.deployments and change.data.get("kind") == EMERGENCY
         ]
-        owed = [f"CR-{change.number}" for change in emergencies if not change.reviewed]
-        if owed:
+        unreviewed = [f"CR-{change.number}" for change in emergencies if not change.reviewed]
+        if unreviewed:
             report.limit(
                 "emergency changes",
-                f"The entries tell of no review afterwards of {len(owed)} of {len(emergencies)}: "
-                f"{', '.join(owed[:20])}.",
+                f"{len(unreviewed)} of {len(emergencies)} emergency changes have no recorded "
+                f"review: {', '.join(unreviewed[:20])}.",
             )
         elif emergencies:
             report.ok("emergency changes", f"{RULES['emergency changes']}: {len(emergencies)}.")
         if self._unsealed:
             report.limit(
                 "separation of duties",
-                f"For {self._unsealed} signatures the event that sealed the release is not in the pack.",
+                f"For {self._unsealed} approvals, the event that created the release is not in the pack.",
             )
         if self.cut:
             report.limit(
                 "streams",
-                f"{len(self.cut)} streams begin before the period; what was earlier is not here.",
+                f"{len(self.cut)} streams start before the pack's period. Their earlier events "
+                "are not included.",
             )
         report.limit(
             "separation of duties",
-            "The authors of commits are personal data and not in the entries: that no author signed is the "
-            "portal's word. So is that each pseudonym is the person who is named.",
+            "Commit authors are personal data and are not in the entries, so this tool cannot "
+            "verify that no author approved a change. It also cannot verify which user each "
+            "pseudonym belongs to.",
         )

@@ -5,11 +5,11 @@ from __future__ import annotations
 import re
 
 SMALL = 16 * 1024 * 1024
-"""Bytes. What is read at once is never larger."""
+"""The largest amount of data that is read into memory at once."""
 
 MOST_FILES = 5_000_000
 MOST_BYTES = 64 * 1024**3
 MOST_INFLATED = 250
-"""A pack is text: it does not shrink to less than a 250th. What does is a bomb."""
+"""Packs contain text, so a higher compression ratio indicates a ZIP bomb."""
 
 _NAME = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._-]{0,199}(?:/[A-Za-z0-9_][A-Za-z0-9._-]{0,199}){0,12}")

@@ -19,77 +19,86 @@ from audit.verify.src.workers import Workers
 
 
 def verify_log(report: Report, path: str, trust: Trust, workers: Workers) -> None:
-    """Check a published log: every entry, every tile, the signed root, and what came before."""
+    """Verify a published log's entries, tiles and signed root, and any earlier checkpoint."""
     source = source_at(path)
     keys = trust.log_keys or (trust.policy.logs if trust.policy else [])
     pinned = bool(keys)
     if not keys and source.has("log.vkey"):
         keys = [Key.of(line) for line in read(source, "log.vkey").decode().split("\n") if line]
     if not keys:
-        raise Absent("Give the log's key:  --log-key")
-    seen = check_checkpoint(report, read(source, "checkpoint"), keys, trust.policy, pinned=pinned)
-    tiles = Tiles(path, "", seen.size)
-    wanted = Wanted(entries=True, forms=trust.forms)
-    tree = rebuild(report, "tiles", workers, tiles, wanted, whole=True)
-    if tree.root != seen.root:
-        raise Refused(f"The tiles have the root {tree.root.hex()}, not the one that was signed.")
+        raise Absent("Pass the log's verifier key with --log-key.")
+    checkpoint = check_checkpoint(
+        report, read(source, "checkpoint"), keys, trust.policy, pinned=pinned
+    )
+    tiles = Tiles(path, "", checkpoint.size)
+    options = Wanted(entries=True, forms=trust.forms)
+    tree = rebuild(report, "tiles", workers, tiles, options, whole=True)
+    if tree.root != checkpoint.root:
+        raise Refused(
+            f"The tiles have the root hash {tree.root.hex()}, which is not the signed root."
+        )
     if not report.is_wrong("tiles"):
-        but = " that the log does not explain" if tree.explained else ""
+        exception = ", except for those that the log explains" if tree.explained else ""
         report.ok(
             "tiles",
-            f"{tree.entries} entries in {tree.tiles_seen} tiles lead to the signed root; "
-            f"{len(tree.streams)} streams count up from 1 without a gap{but}.",
+            f"{tree.entries} entries in {tree.tiles_seen} tiles match the signed root; "
+            f"{len(tree.streams)} streams are numbered from 1 without gaps{exception}.",
         )
         say_of_forms(report, forms=trust.forms)
     if trust.earlier is None:
         report.limit(
             "earlier checkpoint",
-            "Without a checkpoint from before (--earlier) nothing shows that the log was not rewritten.",
+            "Pass an earlier checkpoint with --earlier to verify that the log was not rewritten.",
         )
         return
     with Check(report, "earlier checkpoint"):
-        check_earlier(report, trust.earlier, keys, seen, tree, whole=True)
+        check_earlier(report, trust.earlier, keys, checkpoint, tree, whole=True)
 
 
 def say_of_forms(report: Report, *, forms: bool) -> None:
-    """Say whether each entry of the log was found in its canonical form."""
+    """Report whether the entries were checked for canonical form."""
     if forms:
-        report.ok("entries", "Each entry is in its one canonical form (RFC 8785).")
+        report.ok("entries", "Every entry is canonical JSON (RFC 8785).")
     else:
         report.limit(
             "entries",
-            "That every entry of the log is in its one canonical form, which all readers read alike, was "
-            "not looked at: --forms does, and takes about four times as long.",
+            "The log's entries were not all checked for canonical form. Pass --forms to check "
+            "them, which takes about four times as long.",
         )
 
 
 def verify_proof(report: Report, path: str, entry: str | None, trust: Trust) -> None:
-    """Check one proof with its entry."""
+    """Verify an inclusion proof and its entry."""
     if entry is None:
-        raise Absent("Give the entry's bytes:  --entry EVENT.json")
+        raise Absent("Pass the entry file with --entry EVENT.json.")
     keys = trust.log_keys or (trust.policy.logs if trust.policy else [])
     if not keys:
-        raise Absent("Give the log's key:  --log-key")
+        raise Absent("Pass the log's verifier key with --log-key.")
     index, nodes, raw = proof_of(_small_file(path))
-    seen = check_checkpoint(report, raw, keys, trust.policy, pinned=True)
+    checkpoint = check_checkpoint(report, raw, keys, trust.policy, pinned=True)
     data = _small_file(entry)
-    if root_of_inclusion(index, seen.size, leaf_hash(data), nodes) != seen.root:
-        raise Refused(f"{entry} is not entry {index} of this log: the proof leads to another root.")
-    report.ok("proof", f"The {len(data)} bytes are entry {index} of {seen.origin}.")
-    found = entry_of(data)
-    report.ok("entry", f"It says: {found['body'].get('type')} in {found['s']} at {found['at']}.")
+    if root_of_inclusion(index, checkpoint.size, leaf_hash(data), nodes) != checkpoint.root:
+        raise Refused(
+            f"{entry} is not entry {index} of this log. The proof does not match the root hash."
+        )
+    report.ok("proof", f"The {len(data)} bytes are entry {index} of {checkpoint.origin}.")
+    parsed = entry_of(data)
+    report.ok(
+        "entry",
+        f"The entry records {parsed['body'].get('type')} in {parsed['s']} at {parsed['at']}.",
+    )
 
 
 def proof_of(raw: bytes) -> tuple[int, list[bytes], bytes]:
     """Return the index, the path and the checkpoint of a ``.tlog-proof``."""
-    head, gap, checkpoint = raw.partition(b"\n\n")
+    head, separator, checkpoint = raw.partition(b"\n\n")
     lines = head.decode("ascii", "replace").split("\n")
-    if not gap or lines.pop(0) != "c2sp.org/tlog-proof@v1":
-        raise Refused("It is no proof: c2sp.org/tlog-proof@v1 is not its first line.")
+    if not separator or lines.pop(0) != "c2sp.org/tlog-proof@v1":
+        raise Refused("The file is not a proof. Its first line must be c2sp.org/tlog-proof@v1.")
     if lines and lines[0].startswith("extra "):
         lines.pop(0)
     if not lines or not lines[0].startswith("index ") or len(lines) > 64:
-        raise Refused("The proof says no index, or has a longer path than any tree.")
+        raise Refused("The proof has no index, or its path is too long.")
     index = number_of(lines.pop(0)[len("index ") :])
     return index, [of_base64(line) for line in lines], checkpoint
 

@@ -1,22 +1,22 @@
-"""Verify what a Gatehouse portal gave away, without the portal, its database, or a network.
+"""Verify files exported from Gatehouse, without Gatehouse, its database or a network.
 
     gatehouse_verify.py PACK.zip             an evidence pack, or the folder it was unpacked into
     gatehouse_verify.py LOG_DIRECTORY        the published log: checkpoint, tiles, entries
-    gatehouse_verify.py RECEIPT.zip          the receipt of an erasure
+    gatehouse_verify.py RECEIPT.zip          an erasure receipt
     gatehouse_verify.py EVENT.tlog-proof --entry EVENT.json
 
-    --log-key KEY      the log's verifier key (or a file that holds it), from where you trust
-    --policy FILE      a tlog-policy: which logs, which witnesses, how many of them
+    --log-key KEY      the log's verifier key (or a file containing it), from a trusted source
+    --policy FILE      a tlog-policy: trusted logs, witnesses and the required quorum
     --signers FILE     an allowed_signers file for the manifest of a pack
-    --earlier FILE     a checkpoint that you kept from before: what is here must continue it
-    --forms            read every entry of a whole log, and look whether it can be read in one way only
+    --earlier FILE     an earlier checkpoint that the log must be consistent with
+    --forms            check that every entry of a full log is canonical JSON
 
-Exit status: 0 verified; 1 something is wrong; 2 something could not be checked. What a pack shows is only
-as good as the keys that it is checked with: without --log-key and --signers they are the pack's own, and
-the limits that are printed say so. --strict lets every such limit count as "could not be checked".
+Exit status: 0 verified; 1 a check failed; 2 a check could not run. The result is only as trustworthy
+as the keys used. Without --log-key and --signers, the pack's own keys are used and the output lists
+this as a limit. --strict treats every limit as a check that could not run.
 
-Needs Python 3.9 or newer and the package `cryptography`. Take this file from where you trust, not from the
-pack that you check. One file on purpose: it is to be read by whoever relies on it. Formats: RFC 6962
+Requires Python 3.9 or newer and the `cryptography` package. Get this file from a trusted source, not
+from the pack being verified. It is a single file so that it is easy to review. Formats: RFC 6962
 trees; C2SP signed-note, tlog-checkpoint, tlog-cosignature, tlog-tiles, tlog-proof, tlog-policy; OpenSSH
 signatures (PROTOCOL.sshsig); RFC 3161 time stamps; docs/evidence-packs.md for the pack.
 """
@@ -52,7 +52,7 @@ _CONCLUSIONS = {
 
 
 def verify(path: str, trust: Trust, *, entry: str | None = None, jobs: int = 1) -> Report:
-    """Check what is there, whichever of the three it is."""
+    """Verify a pack, receipt, log directory or proof."""
     report, workers = Report(), Workers(jobs)
     try:
         with Check(report, "contents"):
@@ -66,25 +66,25 @@ def verify(path: str, trust: Trust, *, entry: str | None = None, jobs: int = 1) 
 def _verify_what_it_is(
     report: Report, path: str, trust: Trust, entry: str | None, workers: Workers
 ) -> None:
-    where = Path(path)
-    if not where.exists():
-        raise Absent(f"There is no {path}.")
-    if where.is_dir() and not (where / MANIFEST).exists() and (where / "checkpoint").exists():
+    target = Path(path)
+    if not target.exists():
+        raise Absent(f"{path} does not exist.")
+    if target.is_dir() and not (target / MANIFEST).exists() and (target / "checkpoint").exists():
         verify_log(report, path, trust, workers)
-    elif where.is_dir() or zipfile.is_zipfile(path):
+    elif target.is_dir() or zipfile.is_zipfile(path):
         kind = Receipt if source_at(path).has("receipt.json") else Pack
         kind(report, path, trust, workers).verify()
     elif _small_file(path).startswith(b"c2sp.org/tlog-proof@"):
         verify_proof(report, path, entry, trust)
     else:
-        raise Absent(f"{path} is neither a pack, nor a log's directory, nor a proof.")
+        raise Absent(f"{path} is not an evidence pack, a log directory or a proof.")
 
 
 def _keys_given(texts: list[str]) -> list[Key]:
     keys = []
     for text in texts:
-        whole = _small_file(text).decode() if Path(text).is_file() else text
-        keys += [Key.of(line) for line in whole.splitlines() if line.strip()]
+        contents = _small_file(text).decode() if Path(text).is_file() else text
+        keys += [Key.of(line) for line in contents.splitlines() if line.strip()]
     return keys
 
 
@@ -94,16 +94,22 @@ def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
         description=__doc__,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    parser.add_argument("path", help="a pack (ZIP or folder), a log's directory, or a .tlog-proof")
+    parser.add_argument(
+        "path", help="an evidence pack (ZIP or folder), a log directory or a .tlog-proof file"
+    )
     parser.add_argument("--log-key", action="append", default=[], metavar="KEY")
     parser.add_argument("--policy", metavar="FILE")
     parser.add_argument("--signers", metavar="FILE")
     parser.add_argument("--earlier", metavar="FILE")
     parser.add_argument("--entry", metavar="FILE")
-    parser.add_argument("--forms", action="store_true", help="read every entry of a whole log")
+    parser.add_argument(
+        "--forms", action="store_true", help="check that every entry is canonical JSON"
+    )
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, metavar="N")
-    parser.add_argument("--json", action="store_true", help="write one JSON document")
-    parser.add_argument("--strict", action="store_true", help="a limit is a thing not checked")
+    parser.add_argument("--json", action="store_true", help="print the results as JSON")
+    parser.add_argument(
+        "--strict", action="store_true", help="treat limits as checks that could not run"
+    )
     return parser.parse_args(argv)
 
 
@@ -127,39 +133,41 @@ def main(argv: Sequence[str] | None = None) -> int:
     try:
         trust = _trust(options)
     except (Refused, OSError, ValueError) as error:
-        sys.stderr.write(f"gatehouse_verify: what you gave to check with cannot be used: {error}\n")
+        sys.stderr.write(f"gatehouse_verify: cannot load the given keys or files: {error}\n")
         return NOT_CHECKED
     report = verify(options.path, trust, entry=options.entry, jobs=max(1, options.jobs))
     status = report.status(strict=options.strict)
     if options.json:
         findings = [
-            {"kind": kind, "check": check, "sentence": sentence}
-            for kind, check, sentence in report.all_findings()
+            {"kind": kind, "check": check, "sentence": message}
+            for kind, check, message in report.all_findings()
         ]
         document = {"status": status, "conclusion": _CONCLUSIONS[status], "findings": findings}
         _write(json.dumps(document, indent=2, ensure_ascii=True))
         return status
     lines = [
-        _printable(f"{_MARKS[kind]}  {check}: {sentence}")
-        for kind, check, sentence in report.all_findings()
+        _printable(f"{_MARKS[kind]}  {check}: {message}")
+        for kind, check, message in report.all_findings()
     ]
     _write("\n".join([*lines, _CONCLUSIONS[status]]))
     return status
 
 
 def _write(text: str) -> None:
-    """Write to standard output, as far as somebody reads: after ``| head`` the status is still true."""
+    """Write to standard output, ignoring a closed pipe so that the exit status stays correct."""
     try:
         sys.stdout.write(text + "\n")
         sys.stdout.flush()
     except BrokenPipeError:
-        # What Python writes once more at its end must not fail there.
+        # Keep Python's final flush from failing at exit.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 
 
 def _printable(text: str) -> str:
-    """Return the text without what would move the cursor of a terminal."""
-    return "".join(each if each.isprintable() else repr(each)[1:-1] for each in text)
+    """Escape terminal control characters."""
+    return "".join(
+        character if character.isprintable() else repr(character)[1:-1] for character in text
+    )
 
 
 if __name__ == "__main__":

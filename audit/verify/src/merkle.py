@@ -23,24 +23,24 @@ def node_hash(left: bytes, right: bytes) -> bytes:
 
 
 def root_of_inclusion(index: int, size: int, leaf: bytes, path: Sequence[bytes]) -> bytes:
-    """Return the root to which an inclusion proof leads (RFC 9162, section 2.1.3.2)."""
+    """Compute the root hash from an inclusion proof (RFC 9162, section 2.1.3.2)."""
     if not 0 <= index < size:
         raise Refused(f"A tree of size {size} has no leaf {index}.")
-    if any(len(each) != HASH for each in path):
-        raise Refused(f"A hash of the proof has not {HASH} bytes.")
-    here, last, node = index, size - 1, leaf
+    if any(len(sibling) != HASH for sibling in path):
+        raise Refused(f"Each hash in the proof must have {HASH} bytes.")
+    position, last, node = index, size - 1, leaf
     for sibling in path:
         if last == 0:
-            raise Refused("The proof is longer than the tree is high.")
-        if here & 1 or here == last:
+            raise Refused("The proof is too long.")
+        if position & 1 or position == last:
             node = node_hash(sibling, node)
-            while here and not here & 1:
-                here, last = here >> 1, last >> 1
+            while position and not position & 1:
+                position, last = position >> 1, last >> 1
         else:
             node = node_hash(node, sibling)
-        here, last = here >> 1, last >> 1
+        position, last = position >> 1, last >> 1
     if last != 0:
-        raise Refused("The proof ends below the root.")
+        raise Refused("The proof is too short.")
     return node
 
 
@@ -48,7 +48,8 @@ def root_of_perfect(data: bytes) -> bytes:
     """Return the root over 256 hashes."""
     sha256 = hashlib.sha256
     nodes = [
-        sha256(b"\x01" + data[at : at + 2 * HASH]).digest() for at in range(0, len(data), 2 * HASH)
+        sha256(b"\x01" + data[offset : offset + 2 * HASH]).digest()
+        for offset in range(0, len(data), 2 * HASH)
     ]
     while len(nodes) > 1:
         pairs = iter(nodes)
@@ -62,14 +63,14 @@ def frontier_of(hashes: Iterable[bytes]) -> list[bytes]:
     for size, node in enumerate(hashes):
         bits = size
         while bits & 1:
-            node = node_hash(stack.pop(), node)  # noqa: PLW2901 -- it climbs
+            node = node_hash(stack.pop(), node)  # noqa: PLW2901 -- moves up the tree
             bits >>= 1
         stack.append(node)
     return stack
 
 
 def fold(nodes: Sequence[bytes]) -> bytes:
-    """Return the root over perfect subtrees of falling size."""
+    """Combine perfect subtrees of decreasing size into their root hash."""
     if not nodes:
         return EMPTY_ROOT
     root = nodes[-1]
@@ -79,7 +80,7 @@ def fold(nodes: Sequence[bytes]) -> bytes:
 
 
 def tile_path(level: int | str, index: int, width: int = WIDTH) -> str:
-    """Return a tile's path below the log's prefix."""
+    """Return a tile's path relative to the log's prefix."""
     groups = [f"{index % 1000:03d}"]
     rest = index // 1000
     while rest:
@@ -90,11 +91,11 @@ def tile_path(level: int | str, index: int, width: int = WIDTH) -> str:
 
 def entries_of(bundle: bytes) -> list[bytes]:
     """Return the entries of a bundle."""
-    entries, at, end = [], 0, len(bundle)
-    while at + 2 <= end:
-        stop = at + 2 + (bundle[at] << 8 | bundle[at + 1])
-        entries.append(bundle[at + 2 : stop])
-        at = stop
-    if at != end:
-        raise Refused("A bundle of entries is cut short.")
+    entries, offset, end = [], 0, len(bundle)
+    while offset + 2 <= end:
+        stop = offset + 2 + (bundle[offset] << 8 | bundle[offset + 1])
+        entries.append(bundle[offset + 2 : stop])
+        offset = stop
+    if offset != end:
+        raise Refused("An entry bundle is truncated.")
     return entries

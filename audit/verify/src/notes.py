@@ -28,33 +28,33 @@ class Key:
 
     @property
     def id(self) -> bytes:
-        """The four bytes by which signature lines name it."""
+        """The four bytes that identify the key in signature lines."""
         text = self.name.encode() + b"\n" + bytes([self.type]) + self.public
         return hashlib.sha256(text).digest()[:4]
 
     @classmethod
     def of(cls, text: str) -> Key:
-        """Read one."""
+        """Parse a verifier key."""
         parts = text.strip().split("+", 2)
         if len(parts) != 3 or not parts[0]:
-            raise Refused(f"{text!r:.80} is no verifier key.")
+            raise Refused(f"{text!r:.80} is not a valid verifier key.")
         data = of_base64(parts[2])
         if not data or _KEY_SIZE.get(data[0]) != len(data) - 1:
-            raise Refused(f"The verifier key {parts[0]:.80} is of a type that is not known here.")
+            raise Refused(f"The verifier key {parts[0]:.80} has an unsupported type.")
         key = cls(parts[0], data[0], data[1:])
         if key.id.hex() != parts[1]:
-            raise Refused(f"The hash in the verifier key {parts[0]:.80} is not that of the key.")
+            raise Refused(f"The hash in the verifier key {parts[0]:.80} does not match the key.")
         return key
 
     def __str__(self) -> str:
         return f"{self.name}+{self.id.hex()}"
 
     def verify(self, text: str, payload: bytes) -> int | None:
-        """Check a signature over a note; return the time that a cosignature states."""
+        """Verify a signature on a note and return its time if it is a cosignature."""
         time = None
         if self.type != ED25519:
             if len(payload) < 8:
-                raise Refused(f"The cosignature of {self} is cut short.")
+                raise Refused(f"The cosignature of {self} is truncated.")
             time, payload = int.from_bytes(payload[:8], "big"), payload[8:]
         _verify_signature(self, payload, _message(self, text, time or 0))
         return time
@@ -65,15 +65,15 @@ def _message(key: Key, text: str, time: int) -> bytes:
         return text.encode()
     if key.type == COSIGNATURE:
         return f"cosignature/v1\ntime {time}\n{text}".encode()
-    seen = Checkpoint.of_text(text)
+    checkpoint = Checkpoint.of_text(text)
     return b"".join(
         (
             b"subtree/v1\n\x00",
             _short(key.name),
             struct.pack(">Q", time),
-            _short(seen.origin),
-            struct.pack(">QQ", 0, seen.size),
-            seen.root,
+            _short(checkpoint.origin),
+            struct.pack(">QQ", 0, checkpoint.size),
+            checkpoint.root,
         )
     )
 
@@ -87,14 +87,16 @@ def _short(text: str) -> bytes:
 
 def _verify_signature(key: Key, signature: bytes, message: bytes) -> None:
     if Ed25519PublicKey is None:
-        raise Absent("Signatures need the package `cryptography`:  pip install cryptography")
+        raise Absent(
+            "Verifying signatures requires the `cryptography` package. Run: pip install cryptography"
+        )
     try:
         if key.type == ML_DSA_COSIGNATURE:
             _ml_dsa_key(key.public).verify(signature, message)
         else:
             Ed25519PublicKey.from_public_bytes(key.public).verify(signature, message)
     except InvalidSignature:
-        raise Refused(f"The signature of {key} is not over this text.") from None
+        raise Refused(f"The signature of {key} does not match the text.") from None
 
 
 def _ml_dsa_key(public: bytes) -> Any:
@@ -114,33 +116,33 @@ class Note:
 
     @classmethod
     def of(cls, raw: bytes) -> Note:
-        """Read one; nothing is verified yet."""
+        """Parse a signed note without verifying it."""
         try:
-            whole = raw.decode()
+            decoded = raw.decode()
         except UnicodeDecodeError:
-            raise Refused("A signed note is UTF-8 text.") from None
-        if re.search(r"[\x00-\x09\x0b-\x1f]", whole):
-            raise Refused("A signed note holds no control characters but newlines.")
-        text, gap, below = whole.rpartition("\n\n")
-        if not gap or not below.endswith("\n"):
-            raise Refused("A signed note is a text, an empty line, and lines of signatures.")
-        lines = below[:-1].split("\n")
+            raise Refused("A signed note must be UTF-8 text.") from None
+        if re.search(r"[\x00-\x09\x0b-\x1f]", decoded):
+            raise Refused("A signed note must not contain control characters other than newlines.")
+        text, separator, signature_block = decoded.rpartition("\n\n")
+        if not separator or not signature_block.endswith("\n"):
+            raise Refused("A signed note must consist of text, an empty line and signature lines.")
+        lines = signature_block[:-1].split("\n")
         if len(lines) > 100:
-            raise Refused("A note with more than 100 signatures is not read.")
+            raise Refused("A note must not have more than 100 signatures.")
         return cls(text + "\n", tuple(cls._line(line) for line in lines))
 
     @staticmethod
     def _line(line: str) -> tuple[str, bytes, bytes]:
-        found = re.fullmatch(r"\u2014 ([^\s+]+) (\S+)", line)
-        if found is None:
-            raise Refused(f"{line!r:.80} is no signature line.")
-        data = of_base64(found[2])
+        match = re.fullmatch(r"\u2014 ([^\s+]+) (\S+)", line)
+        if match is None:
+            raise Refused(f"{line!r:.80} is not a valid signature line.")
+        data = of_base64(match[2])
         if len(data) <= 4:
-            raise Refused(f"The signature of {found[1]:.80} is empty.")
-        return found[1], data[:4], data[4:]
+            raise Refused(f"The signature of {match[1]:.80} is empty.")
+        return match[1], data[:4], data[4:]
 
     def signed_by(self, keys: Iterable[Key]) -> list[tuple[Key, int | None]]:
-        """Return the known keys whose signatures hold; one that does not hold is refused."""
+        """Return the given keys that signed the note. Raises if one of their signatures is invalid."""
         return [
             (key, key.verify(self.text, payload))
             for name, key_id, payload in self.signatures
@@ -159,11 +161,13 @@ class Checkpoint:
 
     @classmethod
     def of_text(cls, text: str) -> Checkpoint:
-        """Read the text of one."""
+        """Parse a checkpoint."""
         lines = text.split("\n")
         if len(lines) < 4 or lines[-1] or not lines[0]:
-            raise Refused("A checkpoint has at least three lines, and each ends with a newline.")
-        found = cls(lines[0], number_of(lines[1]), of_base64(lines[2]))
-        if len(found.root) != HASH or (found.size == 0 and found.root != EMPTY_ROOT):
-            raise Refused("The checkpoint's root is none.")
-        return found
+            raise Refused(
+                "A checkpoint must have at least three lines, each ending with a newline."
+            )
+        checkpoint = cls(lines[0], number_of(lines[1]), of_base64(lines[2]))
+        if len(checkpoint.root) != HASH or (checkpoint.size == 0 and checkpoint.root != EMPTY_ROOT):
+            raise Refused("The checkpoint's root hash is invalid.")
+        return checkpoint

@@ -14,10 +14,10 @@ from audit.verify.src.report import Check
 class Pack(
     LogChecks, TimestampChecks, EventChecks, PopulationChecks, CompletenessChecks, SampleChecks
 ):
-    """One pack, checked from the outside inwards."""
+    """Verifies an evidence pack, from its manifest down to its samples."""
 
     def verify(self) -> None:
-        """Check everything; what fails does not keep the rest from being checked."""
+        """Run all checks, continuing after failures."""
         for name, check in (
             ("manifest", self._manifest),
             ("manifest signature", self._signature),

@@ -20,47 +20,51 @@ class CompletenessChecks(PackFiles):
 
     def _statement(self) -> None:
         statement = json_of(read(self.source, "ipe_statement.json"))
-        seen = self._signed_checkpoint()
-        if statement["log"] != {"origin": seen.origin, "size": seen.size, "root": seen.root.hex()}:
-            raise Refused("The statement of completeness is about another checkpoint.")
+        checkpoint = self._signed_checkpoint()
+        if statement["log"] != {
+            "origin": checkpoint.origin,
+            "size": checkpoint.size,
+            "root": checkpoint.root.hex(),
+        }:
+            raise Refused("The statement of completeness refers to a different checkpoint.")
         if {**statement["scope"]} != self.scope:
-            raise Refused("The statement of completeness is about another scope.")
+            raise Refused("The statement of completeness refers to a different scope.")
         self._same_stamps(statement.get("time_stamps", []))
         self._same_counts(statement)
         if not self.report.is_wrong("statement of completeness"):
             self.report.ok(
                 "statement of completeness",
-                f"{len(statement['files'])} files have the rows that it says; "
-                f"{len(statement['reconciliation'])} counts of tables and log agree.",
+                f"{len(statement['files'])} files have the stated row counts; "
+                f"{len(statement['reconciliation'])} counts match between the tables and the log.",
             )
 
     def _same_stamps(self, stated: list[dict[str, Any]]) -> None:
-        sizes = [each["size"] for each in stated]
+        sizes = [item["size"] for item in stated]
         if sizes != self.stamped:
             raise Refused(
-                f"It tells time stamps on {sizes} entries; those in the pack are on {self.stamped}."
+                f"The statement lists timestamps at sizes {sizes}, but the pack has them at {self.stamped}."
             )
-        for each in stated:
-            at = f"{each['at'][:19].replace('T', ' ')} UTC"
-            if self.stamps.get(each["size"]) not in (None, (at, each["sha256"])):
+        for item in stated:
+            at = f"{item['at'][:19].replace('T', ' ')} UTC"
+            if self.stamps.get(item["size"]) not in (None, (at, item["sha256"])):
                 raise Refused(
-                    f"It tells of another time stamp on {each['size']} entries than the pack's."
+                    f"The stated timestamp at size {item['size']} differs from the one in the pack."
                 )
 
     def _same_counts(self, statement: dict[str, Any]) -> None:
-        for each in statement["files"]:
-            counted = self._count(each["path"])
-            if counted != each["rows"]:
+        for item in statement["files"]:
+            counted = self._count(item["path"])
+            if counted != item["rows"]:
                 self.report.wrong(
                     "statement of completeness",
-                    f"{each['path']} has {counted} rows; the statement says {each['rows']}.",
+                    f"{item['path']} has {counted} rows, but the statement lists {item['rows']}.",
                 )
-        for each in statement["reconciliation"]:
-            if each["result"] != "equal":
+        for item in statement["reconciliation"]:
+            if item["result"] != "equal":
                 self.report.wrong(
                     "statement of completeness",
-                    f"The portal itself says: {each['check']}: expected {each['expected']}, "
-                    f"found {each['actual']}.",
+                    f"Gatehouse reported a mismatch: {item['check']}: expected "
+                    f"{item['expected']}, found {item['actual']}.",
                 )
 
     def _count(self, name: str) -> int:
@@ -73,17 +77,18 @@ class CompletenessChecks(PackFiles):
         return self.lines[name]
 
     def _whole_log(self) -> None:
-        """With every entry at hand the population can be drawn anew, by anybody."""
+        """In full mode, rebuild the population from all entries and compare it with the pack's."""
         if self.scope.get("mode") != "full":
             self.report.limit(
                 "whole log",
-                "The pack holds a part of the log: that nothing in scope was left out of the lists rests on "
-                "the numbers of the streams and the portal's counts. A pack in full mode shows more.",
+                "The pack contains only part of the log, so completeness relies on sequence "
+                "numbers and on counts reported by Gatehouse. Use a pack in full mode to verify "
+                "it independently.",
             )
             return
         tree = self._verified_tree()
         listed = {row["change_request"] for row in rows_of(self.source, CHANGES)}
-        found = set()
+        in_scope = set()
         for index, raw in tree.submitted:
             try:
                 change = self._change_in(index, raw)
@@ -91,23 +96,24 @@ class CompletenessChecks(PackFiles):
                 self.report.wrong("whole log", f"Entry {index}: {error}")
                 continue
             if change is not None and self.story.is_in(change, self.scope):
-                found.add(f"CR-{change.number}")
-        for label in sorted(found - listed):
+                in_scope.add(f"CR-{change.number}")
+        for label in sorted(in_scope - listed):
             self.report.wrong(
-                "whole log", f"{label} is in the log and in scope, and not in the list."
+                "whole log", f"{label} is in the log and in scope but is missing from the list."
             )
         if not self.report.is_wrong("whole log"):
             self.report.ok(
                 "whole log",
-                f"Drawn anew from all {tree.entries} entries, the population is the same {len(found)}.",
+                f"The population rebuilt from all {tree.entries} entries has the same "
+                f"{len(in_scope)} changes.",
             )
 
     def _change_in(self, index: int, raw: bytes) -> Change | None:
-        """Return the change that begins with an entry; None if it had no event in the period."""
+        """Return the change request that starts with an entry, or None if it has no event in the period."""
         tail = _tail_of(raw)
         if tail is None or tail[2] not in self._verified_tree().active:
             return None
         stream, body = tail[2].decode("utf-8", "replace"), entry_of(raw)["body"]
         if body.get("type") != "releases.submitted":
-            raise Refused(f"{stream} does not begin with its submission.")
+            raise Refused(f"{stream} does not start with a submission event.")
         return Change(number_of(stream.rpartition("/")[2]), index, "", body)

@@ -16,26 +16,24 @@ class EventChecks(PackFiles):
     """Checks that each event is in the log, and replays the events."""
 
     def _events(self) -> None:
-        number, last = 0, -1
+        count, last = 0, -1
         with closing(self.source.open(EVENTS)) as stream:
-            for found in self.workers.map(events_of_block, blocks_of(stream)):
-                if isinstance(found, str):
-                    raise Refused(found)
-                for event in found:
+            for parsed in self.workers.map(events_of_block, blocks_of(stream)):
+                if isinstance(parsed, str):
+                    raise Refused(parsed)
+                for event in parsed:
                     if event.index <= last:
-                        raise Refused(
-                            f"The events are not in the order of the log at {event.index}."
-                        )
+                        raise Refused(f"The events are not in log order at entry {event.index}.")
                     last = event.index
-                    number += 1
+                    count += 1
                     self._take(self._as_in_the_tree(event))
-        self.lines[EVENTS] = number
+        self.lines[EVENTS] = count
         if self.tree is None:
             self.report.unchecked(
-                "events", "Without the tiles nobody can say that they are in the log."
+                "events", "The events cannot be matched to the log without valid tiles."
             )
         elif not self.report.is_wrong("events"):
-            self.report.ok("events", f"{number} entries are in the log, byte for byte.")
+            self.report.ok("events", f"{count} entries match the log exactly.")
         self.story.conclude()
 
     def _take(self, event: Event) -> None:
@@ -47,7 +45,7 @@ class EventChecks(PackFiles):
         self.story.tell(event)
 
     def _as_in_the_tree(self, event: Event) -> Event:
-        """Return the event, with what is wrong with it if it is not the one that was signed."""
+        """Return the event, marked as invalid if it does not match the signed tree."""
         flaw = "" if event.flaw or self.tree is None else self._flaw_of(event, self.tree.tiles)
         return replace(event, flaw=flaw, rows=()) if flaw else event
 
@@ -57,9 +55,9 @@ class EventChecks(PackFiles):
         hashes = self._tile(event.index // WIDTH)
         at = event.index % WIDTH * HASH
         if hashes is None:
-            return f"The tile over the entry {event.index} is missing."
+            return f"The tile for entry {event.index} is missing."
         if hashes[at : at + HASH] != event.leaf:
-            return f"Entry {event.index} is not the one in the log."
+            return f"Entry {event.index} does not match the log."
         return ""
 
     def _tile(self, index: int) -> bytes | None:

@@ -56,30 +56,30 @@ class PackFiles:
         self.words: dict[str, list[str]] = {}
 
     def _manifest(self) -> None:
-        listed = self._listed()
-        there = set(self.source.names()) - {MANIFEST, SIGNATURE}
-        for name in sorted(there - listed.keys()):
-            self.report.wrong("manifest", f"{name!r:.200} is in the pack and not in the manifest.")
-        for name in sorted(listed.keys() - there):
-            self.report.wrong("manifest", f"{name} is in the manifest and not in the pack.")
-        groups = list(self._groups(sorted(there & listed.keys())))
+        manifest = self._listed()
+        present = set(self.source.names()) - {MANIFEST, SIGNATURE}
+        for name in sorted(present - manifest.keys()):
+            self.report.wrong("manifest", f"{name!r:.200} is in the pack but not in the manifest.")
+        for name in sorted(manifest.keys() - present):
+            self.report.wrong("manifest", f"{name} is in the manifest but not in the pack.")
+        groups = list(self._groups(sorted(present & manifest.keys())))
         for hashes in self.workers.map(partial(hashes_of, self.path), groups):
             for name, digest in hashes:
-                if digest != listed[name]:
-                    self.report.wrong("manifest", f"{name} is not as the manifest says: {digest}.")
+                if digest != manifest[name]:
+                    self.report.wrong("manifest", f"{name} does not match the manifest: {digest}.")
         if not self.report.is_wrong("manifest"):
-            self.report.ok("manifest", f"{len(listed)} files have the SHA-256 that it says.")
+            self.report.ok(
+                "manifest", f"{len(manifest)} files match their SHA-256 hashes in the manifest."
+            )
 
     def _listed(self) -> dict[str, str]:
-        listed: dict[str, str] = {}
+        manifest: dict[str, str] = {}
         for line in read(self.source, MANIFEST, 64 * SMALL).decode().splitlines():
-            found = _MANIFEST_LINE.fullmatch(line)
-            if found is None or not _NAME.fullmatch(found[2]) or found[2] in listed:
-                raise Refused(
-                    f"A line of {MANIFEST} is none, or names a file again: {line!r:.120}."
-                )
-            listed[found[2]] = found[1]
-        return listed
+            match = _MANIFEST_LINE.fullmatch(line)
+            if match is None or not _NAME.fullmatch(match[2]) or match[2] in manifest:
+                raise Refused(f"{MANIFEST} has an invalid or duplicate line: {line!r:.120}.")
+            manifest[match[2]] = match[1]
+        return manifest
 
     def _groups(self, names: list[str]) -> Iterator[list[str]]:
         group: list[str] = []
@@ -98,38 +98,40 @@ class PackFiles:
         pinned = self.trust.signers is not None
         signers = self.trust.signers or read(self.source, "allowed_signers")
         with closing(self.source.open(MANIFEST)) as stream:
-            who, key = verify_sshsig(armored, signers, stream, NAMESPACE)
+            principal, key = verify_sshsig(armored, signers, stream, NAMESPACE)
         fingerprint = base64.b64encode(hashlib.sha256(key).digest()).decode().rstrip("=")
-        self.report.ok("manifest signature", f"Signed by {who} with the key SHA256:{fingerprint}.")
+        self.report.ok(
+            "manifest signature", f"Signed by {principal} with the key SHA256:{fingerprint}."
+        )
         if not pinned:
             self.report.limit(
                 "manifest signature",
-                "The signer's key came with the pack: compare its fingerprint with the one that the "
-                "operator published, or give --signers.",
+                "The signing key was taken from the pack. Compare its fingerprint with the "
+                "operator's published key, or pass --signers.",
             )
 
     def _scope(self) -> None:
-        found = json_of(read(self.source, "scope.json"))
-        if not isinstance(found, dict) or found.get("scope") != "gatehouse.pack-scope/v1":
-            raise Refused("scope.json is not of the version that this program knows.")
-        self.scope = found
+        scope = json_of(read(self.source, "scope.json"))
+        if not isinstance(scope, dict) or scope.get("scope") != "gatehouse.pack-scope/v1":
+            raise Refused("scope.json has an unsupported version.")
+        self.scope = scope
         self.story.period = self._period()
         parts = [
-            f"{name.replace('_', ' ')} {found[name]}"
+            f"{name.replace('_', ' ')} {scope[name]}"
             for name in ("project", "environment", "change_requests", "since", "until")
-            if found.get(name)
+            if scope.get(name)
         ]
-        self.report.ok("scope", f"The pack claims: {', '.join(parts) or 'everything'}.")
+        self.report.ok("scope", f"The pack's stated scope: {', '.join(parts) or 'everything'}.")
 
     def _period(self) -> tuple[str, str]:
         return str(self.scope.get("since") or ""), str(self.scope.get("until") or "~")
 
     def _signed_checkpoint(self) -> Checkpoint:
         if self.checkpoint is None:
-            raise Absent("There is no checkpoint whose signature holds.")
+            raise Absent("There is no validly signed checkpoint.")
         return self.checkpoint
 
     def _verified_tree(self) -> Tree:
         if self.tree is None:
-            raise Absent("The tiles do not lead to a signed root.")
+            raise Absent("The tiles do not match a signed root.")
         return self.tree

@@ -20,63 +20,73 @@ class LogChecks(PackFiles):
     """Checks that the tiles match a trusted checkpoint."""
 
     def _checkpoint(self) -> None:
-        own = [Key.of(line) for line in read(self.source, "log.vkey").decode().split("\n") if line]
-        self.own = own
+        pack_keys = [
+            Key.of(line) for line in read(self.source, "log.vkey").decode().split("\n") if line
+        ]
+        self.own = pack_keys
         policy = self.trust.policy
         if policy is None and self.source.has("policy.tlog"):
             policy = Policy.of(read(self.source, "policy.tlog"))
-        brought = self.trust.log_keys or (self.trust.policy.logs if self.trust.policy else [])
-        self.keys = brought or own
+        trusted_keys = self.trust.log_keys or (self.trust.policy.logs if self.trust.policy else [])
+        self.keys = trusted_keys or pack_keys
         raw = read(self.source, "log/checkpoint")
         self.checkpoint = check_checkpoint(
-            self.report, raw, self.keys, policy, pinned=bool(brought)
+            self.report, raw, self.keys, policy, pinned=bool(trusted_keys)
         )
         self.policy = policy
         self.notes.add(raw)
         if self.trust.policy is None and policy is not None and policy.quorum != "none":
             self.report.limit(
                 "witnesses",
-                "The policy came with the pack, and whoever wrote the pack may have chosen its witnesses: "
-                "compare it with the one that you know, or give that as --policy.",
+                "The witness policy was taken from the pack, so the pack's author could have "
+                "chosen the witnesses. Compare it with a trusted policy, or pass one with "
+                "--policy.",
             )
 
     def _openssl_files(self) -> None:
-        """The same signature once more, in the form that openssl reads."""
+        """Check the copies of the key and signature that are provided for OpenSSL."""
         note = Note.of(read(self.source, "log/checkpoint"))
         if read(self.source, "log/checkpoint.body") != note.text.encode():
             raise Refused("log/checkpoint.body is not the text of the checkpoint.")
         signature = read(self.source, "log/checkpoint.sig")
         if signature not in [payload for _, _, payload in note.signatures]:
-            raise Refused("log/checkpoint.sig is none of the checkpoint's signatures.")
+            raise Refused("log/checkpoint.sig is not one of the checkpoint's signatures.")
         if Ed25519PublicKey is None:
-            raise Absent("log.pem needs the package `cryptography`.")
+            raise Absent("Checking log.pem requires the `cryptography` package.")
         pem: Any = load_pem_public_key(read(self.source, "log.pem"))
         if pem.public_bytes_raw() not in [key.public for key in self.keys]:
             raise Refused("log.pem is not the key that signed the checkpoint.")
-        self.report.ok("openssl files", "log.pem, checkpoint.body and checkpoint.sig are the same.")
+        self.report.ok(
+            "openssl files", "log.pem, checkpoint.body and checkpoint.sig match the checkpoint."
+        )
 
     def _tiles(self) -> None:
-        seen = self._signed_checkpoint()
-        tiles = Tiles(self.path, "log/", seen.size)
+        checkpoint = self._signed_checkpoint()
+        tiles = Tiles(self.path, "log/", checkpoint.size)
         full = self.scope.get("mode") == "full"
         since, until = self._period()
         period = (since.encode(), until.encode()) if full else None
-        wanted = Wanted(full, full and self.trust.forms, period)
-        tree = rebuild(self.report, "tiles", self.workers, tiles, wanted, whole=full)
-        if tree.root != seen.root:
+        options = Wanted(full, full and self.trust.forms, period)
+        tree = rebuild(self.report, "tiles", self.workers, tiles, options, whole=full)
+        if tree.root != checkpoint.root:
             raise Refused(
-                f"The tiles have the root {tree.root.hex()}, not the one that was signed."
+                f"The tiles have the root hash {tree.root.hex()}, which is not the signed root."
             )
         self.tree = tree
         if not self.report.is_wrong("tiles"):
             entries = f" and {tree.entries} entries" if full else ""
-            self.report.ok("tiles", f"{tree.tiles_seen} tiles{entries} lead to the signed root.")
+            self.report.ok("tiles", f"{tree.tiles_seen} tiles{entries} match the signed root.")
             if full:
                 say_of_forms(self.report, forms=self.trust.forms)
 
     def _earlier(self) -> None:
         if self.trust.earlier is not None:
-            now = self._signed_checkpoint()
+            checkpoint = self._signed_checkpoint()
             check_earlier(
-                self.report, self.trust.earlier, self.keys, now, self._verified_tree(), whole=False
+                self.report,
+                self.trust.earlier,
+                self.keys,
+                checkpoint,
+                self._verified_tree(),
+                whole=False,
             )

@@ -22,19 +22,19 @@ OF_CHANGES = frozenset(
         "releases",
     }
 )
-"""Lists of which each row's entry is in the pack."""
+"""Population files for which the pack contains every row's entry."""
 _FOR_EVER = (
     "project", "environment", "kind", "release", "content_digest", "requested_by", "requested_at",
     "sealed_by", "first_leaf",
 )  # fmt: skip
-"""Those that nothing changes any more, also of a change that went on after the checkpoint."""
+"""Columns that never change, even if the change request progressed after the checkpoint."""
 _OF_A_CHANGE = (
     *_FOR_EVER, "tier", "state", "policy", "policy_version", "policy_digest", "statement_digest",
     "approvals_required", "approvals_given", "approved_by", "approver_is_requester", "approver_is_sealer",
     "first_approved_at", "last_approved_at", "rules_met_at", "deployment_started_at", "deployed_at",
     "approval_before_deployment", "events", "unsealed_events", "last_leaf",
 )  # fmt: skip
-"""Columns of a change that follow from its entries (``Story.cells_of``)."""
+"""Change request columns that can be derived from the entries."""
 
 
 class PopulationChecks(PackFiles):
@@ -56,94 +56,100 @@ class PopulationChecks(PackFiles):
         if not self.report.is_wrong("change requests"):
             self.report.ok(
                 "change requests",
-                f"{len(listed)} rows say what the entries say, and none is missing.",
+                f"{len(listed)} rows match the entries, and none is missing.",
             )
         if self.moving:
             self.report.limit(
                 "change requests",
-                f"{len(self.moving)} changed after the checkpoint; that part is the portal's word: "
-                f"{', '.join(sorted(self.moving)[:20])}.",
+                f"{len(self.moving)} change requests changed after the checkpoint, and those "
+                f"changes cannot be verified: {', '.join(sorted(self.moving)[:20])}.",
             )
 
     def _none_is_missing(self, listed: set[int]) -> None:
         for number, change in self.story.changes.items():
             if number not in listed and change.active and self.story.is_in(change, self.scope):
                 self.report.wrong(
-                    "change requests", f"CR-{number} is in the log and not in the list."
+                    "change requests", f"CR-{number} is in the log but is missing from the list."
                 )
 
     def _compare(self, number: int, row: dict[str, str]) -> None:
-        """Compare what the tables said with what the entries say."""
+        """Compare a change request's row with its entries."""
         change = self.story.changes.get(number)
         sealed = int(row["events"] or 0) - int(row["unsealed_events"] or 0)
         if change is None:
             if sealed > 0:
                 self._differs(number, f"its {sealed} entries are not in the pack")
             elif not int(row["unsealed_events"] or 0):
-                self._differs(number, "it has no event: a row that nobody recorded")
+                self._differs(number, "the row has no audit events")
             return
         if sealed != change.events:
-            self._differs(number, f"it says {sealed} entries, and there are {change.events}")
-        said = self.story.cells_of(change)
-        goes_on = self._goes_on(row["change_request"])
-        if goes_on:
-            said = {column: said[column] for column in _FOR_EVER}
+            self._differs(
+                number, f"the row lists {sealed} entries, but the pack has {change.events}"
+            )
+        expected = self.story.cells_of(change)
+        may_have_progressed = self._goes_on(row["change_request"])
+        if may_have_progressed:
+            expected = {column: expected[column] for column in _FOR_EVER}
         elif row["change_request"] in self.moving:
-            del said["state"], said["last_leaf"]
-        self._compare_cells("change requests", f"CR-{number}", row, said)
-        if not goes_on:
+            del expected["state"], expected["last_leaf"]
+        self._compare_cells("change requests", f"CR-{number}", row, expected)
+        if not may_have_progressed:
             self._compare_policy(number, row, change)
 
     def _compare_policy(self, number: int, row: dict[str, str], change: Change) -> None:
         policy = (f"{row['policy']} v{row['policy_version']}", row["policy_digest"])
-        known = self.story.policies_of(change)
-        if row["policy"] and known and policy not in known:
+        policies = self.story.policies_of(change)
+        if row["policy"] and policies and policy not in policies:
             self._differs(
                 number,
-                f"its policy, policy_version and policy_digest are {' '.join(policy)!r:.160}, which no "
-                "entry put in force there",
+                f"its policy, policy_version and policy_digest are {' '.join(policy)!r:.160}, but "
+                "no entry activated that policy in the environment",
             )
 
     def _compare_cells(
-        self, check: str, label: str, row: dict[str, str], said: dict[str, Any]
+        self, check: str, label: str, row: dict[str, str], expected: dict[str, Any]
     ) -> None:
-        for column, value in said.items():
-            cell = " ".join(row.get(each, "") for each in column.split(" "))
+        for column, value in expected.items():
+            cell = " ".join(row.get(part, "") for part in column.split(" "))
             if value is not None and not is_same(column, cell, str(value)):
                 self.report.wrong(
-                    check, f"{label}: {column} is {cell!r:.80}, in the entries {value!r:.80}."
+                    check, f"{label}: {column} is {cell!r:.80}, but the entries have {value!r:.80}."
                 )
 
-    def _differs(self, number: int, what: str) -> None:
-        self.report.wrong("change requests", f"CR-{number}: {what}.")
+    def _differs(self, number: int, message: str) -> None:
+        self.report.wrong("change requests", f"CR-{number}: {message}.")
 
     def _approvals(self) -> None:
-        wanted = {
+        logged = {
             (str(approval), f"CR-{change.number}")
             for change in self.story.changes.values()
             for approval in change.signed
         }
-        number = len(wanted)
+        number = len(logged)
         for row in rows_of(self.source, APPROVALS):
-            wanted.discard((row["approval"], row["change_request"]))
+            logged.discard((row["approval"], row["change_request"]))
             change = self._change_of_row(row)
             if change is not None and change.is_void(row["approval"]) != bool(row["voided_at"]):
                 self.report.wrong(
-                    "approvals", f"Approval {row['approval']}: the list errs about its voided_at."
+                    "approvals",
+                    f"Approval {row['approval']}: voided_at does not match the entries.",
                 )
-        self._not_listed("approvals", wanted)
+        self._not_listed("approvals", logged)
         self._compare_list("approvals", "voided_at")
         if not self.report.is_wrong("approvals"):
-            self.report.ok("approvals", f"The {number} signatures in the entries are those listed.")
+            self.report.ok("approvals", f"The {number} approvals in the entries match the list.")
 
     def _deployments(self) -> None:
-        wanted = {
+        logged = {
             (str(deployment), f"CR-{change.number}"): granted
             for change in self.story.changes.values()
             for deployment, granted in change.deployments.items()
         }
-        early = {key for key, granted in wanted.items() if not granted}
-        for name, left in (("deployments", set(wanted)), ("deployments_without_approval", early)):
+        early = {key for key, granted in logged.items() if not granted}
+        for name, unlisted in (
+            ("deployments", set(logged)),
+            ("deployments_without_approval", early),
+        ):
             columns = (
                 "change_request",
                 "environment",
@@ -153,15 +159,15 @@ class PopulationChecks(PackFiles):
                 "kind",
             )
             for row in self._rows(name):
-                left.discard((row["deployment"], row["change_request"]))
+                unlisted.discard((row["deployment"], row["change_request"]))
                 change = self._change_of_row(row)
                 if change is not None:
                     self._compare_deployment(name, row, change)
-            self._not_listed("deployments", left)
+            self._not_listed("deployments", unlisted)
             self._compare_list(name, *columns)
         if not self.report.is_wrong("deployments"):
             self.report.ok(
-                "deployments", f"The {len(wanted)} deployments in the entries are those listed."
+                "deployments", f"The {len(logged)} deployments in the entries match the list."
             )
 
     def _compare_deployment(self, name: str, row: dict[str, str], change: Change) -> None:
@@ -169,7 +175,7 @@ class PopulationChecks(PackFiles):
         ended = {str(key): value for key, value in change.endings.items()}
         key, open_states = row["deployment"], ("running", "waiting")
         state, at = ended.get(key, (row["state"] if row["state"] in open_states else "running", ""))
-        said = {
+        expected = {
             "environment": change.data.get("environment"),
             "state": state,
             "finished_at": at,
@@ -177,22 +183,24 @@ class PopulationChecks(PackFiles):
             "kind": change.data.get("kind"),
         }
         label = f"Deployment {key}"
-        self._compare_cells("deployments", label, row, {k: v for k, v in said.items() if k in row})
+        self._compare_cells(
+            "deployments", label, row, {k: v for k, v in expected.items() if k in row}
+        )
 
     def _goes_on(self, label: str) -> bool:
-        """Whether more may have been signed or carried out after the checkpoint than the entries say."""
+        """Return whether a change may have been approved or deployed after the checkpoint."""
         change = self.story.changes.get(int(label[3:])) if label[3:].isdecimal() else None
         return label in self.moving and (change is None or not change.is_over)
 
     def _change_of_row(self, row: dict[str, str]) -> Change | None:
-        """Return what the entries say of a row's change; None where they do not say all."""
+        """Return a row's change request, or None if its history is incomplete."""
         label = row.get("change_request", "")
         if self._goes_on(label) or f"change-request/{label[3:]}" in self.story.flawed:
             return None
         return self.story.changes.get(int(label[3:])) if label[3:].isdecimal() else None
 
     def _lists(self) -> None:
-        """The other lists, and which of their columns nothing here shows."""
+        """Check the remaining population files and report the columns that cannot be verified."""
         self._left_undone()
         for name in COLUMNS:
             if name not in self.words:
@@ -200,21 +208,24 @@ class PopulationChecks(PackFiles):
         for path in self.source.names():
             if path.startswith("population/check-"):
                 self._name_the_rest(path[len("population/") : -len(".csv")], set())
-        rest = [f"{name} ({', '.join(columns)})" for name, columns in self.words.items() if columns]
-        if rest:
+        unverified = [
+            f"{name} ({', '.join(columns)})" for name, columns in self.words.items() if columns
+        ]
+        if unverified:
             self.report.limit(
                 "lists",
-                f"These columns follow from no entry, and are the portal's word: {'; '.join(rest)}.",
+                f"These columns cannot be verified against the entries: {'; '.join(unverified)}.",
             )
         self.report.limit(
             "lists",
-            "What retells the entries in other forms (report.pdf, index.html, the timelines and summaries of "
-            f"samples, formats/ but for {EVENTS}) is signed with the pack, and was not compared with them.",
+            "Derived files (report.pdf, index.html, sample timelines and summaries, and formats/ "
+            f"except {EVENTS}) are covered by the pack's signature but were not compared with the "
+            "entries.",
         )
 
     def _left_undone(self) -> None:
         name = "approvals_without_deployment"
-        wanted = {
+        logged = {
             f"CR-{change.number}"
             for change in self.story.changes.values()
             if change.met_at and not change.deployments
@@ -224,29 +235,31 @@ class PopulationChecks(PackFiles):
             change = self._change_of_row(row)
             if change is None:
                 continue
-            wanted.discard(row["change_request"])
+            logged.discard(row["change_request"])
             cells = self.story.cells_of(change)
-            said = {column: cells[column] for column in columns}
-            said["may_still_be_deployed"] = _yes(change.state in OPEN)
-            self._compare_cells("lists", f"{name}, {row['change_request']}", row, said)
-        self._not_listed("lists", {(label, label) for label in wanted})
+            expected = {column: cells[column] for column in columns}
+            expected["may_still_be_deployed"] = _yes(change.state in OPEN)
+            self._compare_cells("lists", f"{name}, {row['change_request']}", row, expected)
+        self._not_listed("lists", {(label, label) for label in logged})
         self._name_the_rest(name, {"change_request", *columns, "may_still_be_deployed"})
 
     def _compare_list(self, name: str, *more: str) -> None:
-        """Compare the rows of a list with the entries that tell of them; ``more`` is compared elsewhere."""
+        """Compare a population file with its entries. ``more`` names columns that are checked elsewhere."""
         columns = COLUMNS.get(name, COLUMNS["deployments"])
         check = name if name in {"approvals", "deployments"} else "lists"
-        of_entry = "deployments" if name.startswith("deployments") else name
+        entry_list = "deployments" if name.startswith("deployments") else name
         unknown = 0
         for number, row in enumerate(self._rows(name), start=1):
             key = row["event"] if "event" in row else row["membership"]
-            cells = self.cells.get((of_entry, key))
+            cells = self.cells.get((entry_list, key))
             if cells is not None:
-                said = dict(zip(("leaf_index", *columns), cells.split(_APART)))
-                said = {
-                    column: value for column, value in said.items() if column.split(" ")[0] in row
+                expected = dict(zip(("leaf_index", *columns), cells.split(_APART)))
+                expected = {
+                    column: value
+                    for column, value in expected.items()
+                    if column.split(" ")[0] in row
                 }
-                self._compare_cells(check, f"{name}, row {number}", row, said)
+                self._compare_cells(check, f"{name}, row {number}", row, expected)
             elif key in self.flawed:
                 continue
             elif self._change_of_row(row) or (row.get("leaf_index") and name in OF_CHANGES):
@@ -256,7 +269,7 @@ class PopulationChecks(PackFiles):
         if unknown:
             self.report.limit(
                 "lists",
-                f"No entry in the pack tells of {unknown} rows of {name}: they are the portal's word.",
+                f"{unknown} rows of {name} have no entry in the pack and cannot be verified.",
             )
         compared = {part for column in columns for part in column.split(" ")}
         self._name_the_rest(name, {"event", "leaf_index", *compared, *more})
@@ -267,15 +280,15 @@ class PopulationChecks(PackFiles):
             return
 
     def _rows(self, name: str) -> Iterator[dict[str, str]]:
-        """Yield the rows of a list; an older pack has not every list."""
+        """Yield the rows of a population file, which older packs may lack."""
         path = f"population/{name}.csv"
         return rows_of(self.source, path) if self.source.has(path) else iter(())
 
-    def _not_listed(self, check: str, left: set[tuple[str, str]]) -> None:
+    def _not_listed(self, check: str, unlisted: set[tuple[str, str]]) -> None:
         in_list = (
-            {row["change_request"] for row in rows_of(self.source, CHANGES)} if left else set()
+            {row["change_request"] for row in rows_of(self.source, CHANGES)} if unlisted else set()
         )
-        for key, label in sorted(left):
+        for key, label in sorted(unlisted):
             is_flawed = f"change-request/{label[3:]}" in self.story.flawed
             if label in in_list and not self._goes_on(label) and not is_flawed:
                 self.report.wrong(

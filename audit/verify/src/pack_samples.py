@@ -40,50 +40,50 @@ class SampleChecks(PackFiles):
         if samples and not wrong and not self.report.is_wrong("samples"):
             self.report.ok(
                 "samples",
-                f"{len(samples)} samples: {totals['proofs']} proofs lead from an entry to the checkpoint; "
-                f"{totals['disclosures']} names and texts are those that were committed to; "
-                f"{totals['attachments']} attachments are the files that the entries name.",
+                f"{len(samples)} samples: {totals['proofs']} inclusion proofs match the "
+                f"checkpoint; {totals['disclosures']} names and texts match their commitments; "
+                f"{totals['attachments']} attachments match the hashes in the entries.",
             )
         if totals["erased"]:
             self.report.limit(
                 "samples", f"{totals['erased']} names and texts were erased or withheld."
             )
 
-    def _are_those_wanted(self, there: set[str]) -> None:
-        """Draw again: the lowest hashes of root and label, or those that were named."""
-        wanted = self.scope["samples"]
-        if "named" in wanted:
-            drawn = {f"CR-{number}" for number in wanted["named"]}
+    def _are_those_wanted(self, present: set[str]) -> None:
+        """Repeat the sample selection: the named changes, or those with the lowest hash of root and label."""
+        selection = self.scope["samples"]
+        if "named" in selection:
+            expected = {f"CR-{number}" for number in selection["named"]}
         else:
             root = self._signed_checkpoint().root
             rows = rows_of(self.source, CHANGES)
             labels = [row["change_request"] for row in rows if row["first_leaf"]]
             labels.sort(key=lambda label: hashlib.sha256(root + label.encode()).digest())
-            drawn = set(labels[: wanted["drawn"]])
-        if there != drawn:
-            odd = ", ".join(sorted(there ^ drawn)[:5])
-            raise Refused(f"Other changes are shown than were drawn or named: {odd}.")
+            expected = set(labels[: selection["drawn"]])
+        if present != expected:
+            difference = ", ".join(sorted(present ^ expected)[:5])
+            raise Refused(f"The samples differ from the expected selection: {difference}.")
 
     def _sample(self, label: str, names: list[str]) -> Counter[str]:
         entries = self._proved(label, names)
         self._same_events(label, entries)
         number = number_of(label.removeprefix("CR-"))
         change = self.story.changes.get(number)
-        own = [each for each in entries.values() if each["s"] == f"change-request/{number}"]
+        own = [entry for entry in entries.values() if entry["s"] == f"change-request/{number}"]
         if f"change-request/{number}" not in self.story.flawed and (
             change is None or len(own) != change.events
         ):
             self.report.wrong(
                 f"sample {label}",
-                f"It has {len(own)} of the change's own entries, not all of them.",
+                f"The sample has only {len(own)} of the change request's entries.",
             )
-        found = Counter(proofs=len(entries))
-        found += self._disclosed(label, entries)
-        found += self._attached(label, names, entries)
-        return found
+        counts = Counter(proofs=len(entries))
+        counts += self._disclosed(label, entries)
+        counts += self._attached(label, names, entries)
+        return counts
 
     def _proved(self, label: str, names: list[str]) -> dict[str, dict[str, Any]]:
-        """Return the entries of a sample by their ids, each proved to be in the log."""
+        """Verify a sample's inclusion proofs and return its entries by ID."""
         base = f"samples/{label}/"
         entries = {}
         proofs = {name for name in names if name.startswith(f"{base}proofs/")}
@@ -97,29 +97,29 @@ class SampleChecks(PackFiles):
             self._prove(read(self.source, proof), raw)
             entry = entries[uid] = entry_of(raw)
             if entry["id"] != uid:
-                raise Refused(f"{name} holds the entry {entry['id']!r:.60}.")
+                raise Refused(f"{name} contains the entry {entry['id']!r:.60}.")
         if proofs:
             raise Refused(f"{min(proofs)} has no entry.")
         return entries
 
     def _prove(self, proof: bytes, entry: bytes) -> None:
         index, path, note = proof_of(proof)
-        seen = self._signed_checkpoint()
-        # Another one may be of a second tree, which the same key signed and nobody else ever saw.
-        if Checkpoint.of_text(Note.of(note).text) != seen:
-            raise Refused(f"The proof of entry {index} is to another checkpoint than the pack's.")
+        checkpoint = self._signed_checkpoint()
+        # A different checkpoint could belong to a hidden fork signed with the same key.
+        if Checkpoint.of_text(Note.of(note).text) != checkpoint:
+            raise Refused(f"The proof for entry {index} uses a different checkpoint than the pack.")
         self._holds_alone(index, note)
-        if root_of_inclusion(index, seen.size, leaf_hash(entry), path) != seen.root:
-            raise Refused(f"The proof of entry {index} does not lead to the root.")
+        if root_of_inclusion(index, checkpoint.size, leaf_hash(entry), path) != checkpoint.root:
+            raise Refused(f"The proof for entry {index} does not match the root hash.")
 
     def _holds_alone(self, index: int, note: bytes) -> None:
-        """A proof may be handed on without its pack: its own note must be signed as the pack's is."""
+        """Check the proof's own signatures, because it may be shared without the pack."""
         if note in self.notes:
             return
         try:
             check_checkpoint(Report(), note, self.keys, self.policy, pinned=True)
         except Refused as error:
-            raise Refused(f"The proof of entry {index} would not hold alone: {error}") from None
+            raise Refused(f"The proof for entry {index} is not valid on its own: {error}") from None
         self.notes.add(note)
 
     def _same_events(self, label: str, entries: dict[str, dict[str, Any]]) -> None:
@@ -127,28 +127,28 @@ class SampleChecks(PackFiles):
             lines = [line for block in blocks_of(stream) for line in block.split(b"\n")]
         uids = [Event.of_line(line).uid for line in lines]
         if sorted(uids) != sorted(entries):
-            raise Refused("Its events.jsonl has other entries than its folder.")
+            raise Refused("The sample's events.jsonl does not match its entries folder.")
         listed = [row["event"] for row in rows_of(self.source, f"samples/{label}/timeline.csv")]
         if listed != uids:
-            raise Refused("Its timeline tells other events than its entries.")
+            raise Refused("The sample's timeline does not match its entries.")
 
     def _disclosed(self, label: str, entries: dict[str, dict[str, Any]]) -> Counter[str]:
-        given = json_of(read(self.source, f"samples/{label}/disclosures.json"))
-        found: Counter[str] = Counter()
-        for uid, values in given.items():
+        disclosures = json_of(read(self.source, f"samples/{label}/disclosures.json"))
+        counts: Counter[str] = Counter()
+        for uid, values in disclosures.items():
             commitments = entries[uid]["body"].get("private", {}) if uid in entries else {}
             for name, (salt, value) in values.items():
                 salted = of_base64(salt) + name.encode() + b"\x00" + value.encode()
                 digest = base64.urlsafe_b64encode(hashlib.sha256(salted).digest())
                 if digest.decode().rstrip("=") != commitments.get(name):
                     raise Refused(
-                        f"{name!r:.60} of the event {uid:.60} is not what was committed to."
+                        f"{name!r:.60} of the event {uid:.60} does not match its commitment."
                     )
-                found["disclosures"] += 1
+                counts["disclosures"] += 1
         for uid, entry in entries.items():
-            missing = entry["body"].get("private", {}).keys() - given.get(uid, {}).keys()
-            found["erased"] += len(missing)
-        return found
+            missing = entry["body"].get("private", {}).keys() - disclosures.get(uid, {}).keys()
+            counts["erased"] += len(missing)
+        return counts
 
     def _attached(
         self, label: str, names: list[str], entries: dict[str, dict[str, Any]]
@@ -158,14 +158,14 @@ class SampleChecks(PackFiles):
             for entry in entries.values()
             if entry["body"].get("type") == "releases.evidence_added"
         ]
-        found: Counter[str] = Counter()
+        counts: Counter[str] = Counter()
         base = f"samples/{label}/attachments/"
         for name in names:
             if name.startswith(base):
                 digest = name[len(base) :]
                 if digest not in stated:
-                    raise Refused(f"No entry of the sample names the attachment {digest:.80}.")
+                    raise Refused(f"No entry in the sample refers to the attachment {digest:.80}.")
                 if hashes_of(self.path, [name])[0][1] != digest:
-                    raise Refused(f"The attachment {digest:.80} holds something else.")
-                found["attachments"] += 1
-        return found
+                    raise Refused(f"The attachment {digest:.80} does not match its hash.")
+                counts["attachments"] += 1
+        return counts

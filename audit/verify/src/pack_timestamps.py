@@ -15,7 +15,7 @@ from audit.verify.src.timestamps import Stamp
 
 
 class TimestampChecks(PackFiles):
-    """Checks that the log continues each timestamped checkpoint."""
+    """Checks that the log is consistent with each timestamped checkpoint."""
 
     def _stamps(self) -> None:
         sizes = {
@@ -30,64 +30,60 @@ class TimestampChecks(PackFiles):
         if sizes:
             self.report.limit(
                 "time stamps",
-                "That the authority signed them, and when, is for OpenSSL, with the authority's certificates "
-                f"from where you trust:  openssl ts -verify -CAfile ROOTS -data {STAMPED}"
-                f"{max(sizes)}/checkpoint.body -in {STAMPED}{max(sizes)}/checkpoint.tsr",
+                "The timestamp authority's signatures were not verified. Verify them with "
+                "trusted root certificates: openssl ts -verify -CAfile ROOTS -data "
+                f"{STAMPED}{max(sizes)}/checkpoint.body -in {STAMPED}{max(sizes)}/checkpoint.tsr",
             )
         else:
             self.report.limit(
                 "time stamps",
-                "The pack has no time stamp: that the log is as old as it says is the portal's word, and "
-                "that of its witnesses.",
+                "The pack has no trusted timestamp, so the log's age relies on Gatehouse and its witnesses.",
             )
 
     def _stamp(self, size: int) -> None:
-        base, now = f"{STAMPED}{size}/", self._signed_checkpoint()
+        base, current = f"{STAMPED}{size}/", self._signed_checkpoint()
         note = Note.of(self._needed(f"{base}checkpoint"))
         before = Checkpoint.of_text(note.text)
-        if (before.origin, before.size) != (now.origin, size):
-            raise Refused(
-                f"{base}checkpoint is that of {before.origin} over {before.size} entries."
-            )
+        if (before.origin, before.size) != (current.origin, size):
+            raise Refused(f"{base}checkpoint is for {before.origin} at size {before.size}.")
         self._is_signed(note, size)
-        proof = f"log/consistency/{size}-{now.size}.txt"
+        proof = f"log/consistency/{size}-{current.size}.txt"
         lines = self._needed(proof).decode("ascii", "replace").split("\n")
         try:
-            require_continued(before, now, [of_base64(line) for line in lines if line])
+            require_continued(before, current, [of_base64(line) for line in lines if line])
         except Refused as error:
             raise Refused(
-                f"{proof} does not show that this log continues the stamped checkpoint: {error}"
+                f"{proof} does not prove consistency with the timestamped checkpoint: {error}"
             ) from None
         if self._needed(f"{base}checkpoint.body") != note.text.encode():
             raise Refused(f"{base}checkpoint.body is not the text of the checkpoint.")
         token = self._needed(f"{base}checkpoint.tsr")
         stamp = Stamp.of(token)
         if hashlib.new(stamp.hash, note.text.encode()).digest() != stamp.imprint:
-            raise Refused(f"The time stamp on {size} entries is over something else.")
+            raise Refused(f"The timestamp at size {size} covers different data.")
         self.stamps[size] = (stamp.time, hashlib.sha256(token).hexdigest())
         self.report.ok(
             "time stamps",
-            f"This log continues the checkpoint over its first {size} entries, and a stamp over that one "
-            f"says {stamp.time}.",
+            f"The log is consistent with the checkpoint at size {size}, timestamped {stamp.time}.",
         )
 
     def _is_signed(self, note: Note, size: int) -> None:
-        """By a key that is trusted; or, if the log has another one now, by one that it says it had."""
+        """Require a signature by a trusted key or by an earlier key that the pack lists."""
         if note.signed_by(self.keys):
             return
         before = note.signed_by(self.own)
         if not before:
             raise Refused(
-                f"The stamped checkpoint over {size} entries is not signed by a key that is trusted here."
+                f"The timestamped checkpoint at size {size} is not signed by a trusted key."
             )
         self.report.limit(
             "time stamps",
-            f"The checkpoint over {size} entries is signed by {before[0][0]}, an earlier key by the pack's "
-            "own word; that the log continues it holds all the same.",
+            f"The checkpoint at size {size} is signed by {before[0][0]}, an earlier key known "
+            "only from the pack. The consistency proof is still valid.",
         )
 
     def _needed(self, name: str) -> bytes:
-        """Return a file without which a time stamp shows nothing."""
+        """Read a file that is required to verify a timestamp."""
         if not self.source.has(name):
             raise Refused(f"{name} is missing.")
         return read(self.source, name)

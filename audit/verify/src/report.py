@@ -14,41 +14,41 @@ SAID_PER_CHECK = 10
 
 @dataclass
 class Report:
-    """Sentences about what was checked (ok), what is wrong, what was not checked, and limits."""
+    """Collects findings: passed, failed and skipped checks, and limits."""
 
     findings: list[tuple[str, str, str]] = field(default_factory=list)
     _said: Counter[str] = field(default_factory=Counter)
 
-    def ok(self, check: str, sentence: str) -> None:
-        """Say what was checked and held."""
-        self.findings.append(("ok", check, sentence))
+    def ok(self, check: str, message: str) -> None:
+        """Record a passed check."""
+        self.findings.append(("ok", check, message))
 
-    def wrong(self, check: str, sentence: str) -> None:
-        """Say what is wrong; the eleventh of a kind is only counted."""
+    def wrong(self, check: str, message: str) -> None:
+        """Record a failure. After the first ten per check, failures are only counted."""
         self._said[check] += 1
         if self._said[check] <= SAID_PER_CHECK:
-            self.findings.append(("wrong", check, sentence))
+            self.findings.append(("wrong", check, message))
 
-    def unchecked(self, check: str, sentence: str) -> None:
-        """Say what could not be checked, and why."""
-        self.findings.append(("unchecked", check, sentence))
+    def unchecked(self, check: str, message: str) -> None:
+        """Record that a check could not run."""
+        self.findings.append(("unchecked", check, message))
 
-    def limit(self, check: str, sentence: str) -> None:
-        """Say what even a perfect result does not show."""
-        self.findings.append(("limit", check, sentence))
+    def limit(self, check: str, message: str) -> None:
+        """Record something that a passing result does not prove."""
+        self.findings.append(("limit", check, message))
 
     def is_wrong(self, check: str) -> bool:
-        """Return whether anything was wrong there."""
+        """Return whether a check has failed."""
         return self._said[check] > 0
 
     def all_findings(self) -> list[tuple[str, str, str]]:
-        """Return the findings, with a count where not all were said."""
-        more = [
-            ("wrong", check, f"… and {number - SAID_PER_CHECK} more of this kind.")
-            for check, number in self._said.items()
-            if number > SAID_PER_CHECK
+        """Return the findings, followed by the number of omitted failures per check."""
+        summaries = [
+            ("wrong", check, f"… and {count - SAID_PER_CHECK} more of this kind.")
+            for check, count in self._said.items()
+            if count > SAID_PER_CHECK
         ]
-        return self.findings + more
+        return self.findings + summaries
 
     def status(self, *, strict: bool) -> int:
         """Return the exit status."""
@@ -61,25 +61,25 @@ class Report:
 
 
 class Check:
-    """Turns what a check raises into findings: nothing hostile ends the whole run."""
+    """Converts a check's exceptions to findings, so that malicious input cannot abort the run."""
 
     def __init__(self, report: Report, name: str) -> None:
         self._report, self._name = report, name
 
     def __enter__(self) -> None:
-        """Begin the check."""
+        """Start the check."""
 
     def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> bool:
-        """Say what stopped it."""
+        """Record any exception as a finding."""
         if isinstance(error, Absent):
             self._report.unchecked(self._name, str(error))
         elif isinstance(error, Refused):
             self._report.wrong(self._name, str(error))
         elif isinstance(error, (OSError, MemoryError)):
-            self._report.unchecked(self._name, f"It could not be read: {error!r}.")
+            self._report.unchecked(self._name, f"Cannot read the input: {error!r}.")
         elif isinstance(error, Exception):
-            # Whatever a reader of formats raises, and a document of another shape than was expected.
-            self._report.wrong(self._name, f"It is not in its format: {error!r:.200}.")
+            # Any parser error or unexpected document structure.
+            self._report.wrong(self._name, f"The input is malformed: {error!r:.200}.")
         else:
             return False
         return True

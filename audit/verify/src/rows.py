@@ -118,9 +118,11 @@ ROWS: dict[Any, tuple[str, dict[str, str]]] = {
         },
     ),
 }
-"""By the type of the entry that tells of a row: the list, and where in the entry each column stands. ``@`` is
-beside its body, ``#`` the number of, ``=`` always the same, ``?`` only where it is there; two names are two
-cells with a blank between."""
+"""Maps an event type to its population file and each column's path in the entry.
+
+Prefixes: ``@`` is an envelope field, ``#`` a list's length, ``=`` a constant and ``?`` optional. A
+key with two names stands for two cells joined by a space.
+"""
 
 ROW_OF_FAILURE = {
     "at": "@at",
@@ -132,66 +134,66 @@ ROW_OF_FAILURE = {
     "number": "@seq",
     "why": "data.why",
 }
-"""Of what failed or was denied, whatever it was."""
+"""The columns for failed or denied events of any type."""
 
 COLUMNS = {
     "failed_or_denied": tuple(ROW_OF_FAILURE),
     **{name: tuple(columns) for name, columns in ROWS.values()},
 }
-"""By list: the columns that follow from the entry that tells of a row; ``leaf_index`` does too."""
+"""The columns of each population file that derive from an entry, in addition to ``leaf_index``."""
 
 _APART = "\x1f"
 _ANY = "\x00"
-"""For what a list cannot be compared with: whoever records past the portal gives an entry any shape."""
+"""Matches any cell. Used when an entry has an unexpected structure."""
 _BAD = frozenset({"failure", "denied", "error"})
 
 
 def rows_of_entry(index: int, leaf: bytes, entry: dict[str, Any]) -> Iterator[tuple[str, str, str]]:
-    """Yield each list that may have a row about the entry, the row's key, and what the entry says of it."""
+    """Yield the population file, row key and expected cells of each row that an entry implies."""
     body = entry["body"]
-    beside = {"at": entry["at"], "s": entry["s"], "seq": entry["seq"], "leaf": leaf.hex()}
-    name, places = ROWS.get(body.get("type"), ("", {}))
+    envelope = {"at": entry["at"], "s": entry["s"], "seq": entry["seq"], "leaf": leaf.hex()}
+    name, paths = ROWS.get(body.get("type"), ("", {}))
     if name:
-        key = _cell(beside, body, "data.membership") if name == "memberships" else entry["id"]
-        yield name, key, _cells(index, beside, body, places)
+        key = _cell(envelope, body, "data.membership") if name == "memberships" else entry["id"]
+        yield name, key, _cells(index, envelope, body, paths)
     if body.get("outcome") in _BAD:
-        yield "failed_or_denied", entry["id"], _cells(index, beside, body, ROW_OF_FAILURE)
+        yield "failed_or_denied", entry["id"], _cells(index, envelope, body, ROW_OF_FAILURE)
 
 
-def _cells(index: int, beside: dict[str, Any], body: Any, places: dict[str, str]) -> str:
-    return _APART.join([str(index), *(_cell(beside, body, place) for place in places.values())])
+def _cells(index: int, envelope: dict[str, Any], body: Any, paths: dict[str, str]) -> str:
+    return _APART.join([str(index), *(_cell(envelope, body, path) for path in paths.values())])
 
 
-def _cell(beside: dict[str, Any], body: Any, place: str) -> str:
-    """Return what stands there, as a list writes it."""
-    if place[0] == "=":
-        return place[1:]
-    if place[0] == "@":
-        return str(beside[place[1:]])
+def _cell(envelope: dict[str, Any], body: Any, path: str) -> str:
+    """Return the value at a path, formatted as a CSV cell."""
+    if path[0] == "=":
+        return path[1:]
+    if path[0] == "@":
+        return str(envelope[path[1:]])
     value = body
-    for member in place.lstrip("#?").split("."):
+    for key in path.lstrip("#?").split("."):
         if not isinstance(value, dict):
             return _ANY
-        value = value.get(member)
+        value = value.get(key)
     if isinstance(value, list):
-        return str(len(value)) if place[0] == "#" else " ".join(map(str, value))
+        return str(len(value)) if path[0] == "#" else " ".join(map(str, value))
     if value is None:
-        return _ANY if place[0] == "?" else ""
+        return _ANY if path[0] == "?" else ""
     return str(value) if type(value) in (str, int) else _ANY
 
 
 _CLOCKS = timedelta(minutes=5)
-"""A row's time is that of the portal's clock, its entry's that of the database."""
+"""Rows use the application's clock, while entries use the database's."""
 
 
-def is_same(column: str, cell: str, said: str) -> bool:
-    """Return whether a list says what the entry says."""
-    if said in (cell, _ANY):
+def is_same(column: str, cell: str, expected: str) -> bool:
+    """Return whether a cell matches the expected value."""
+    if expected in (cell, _ANY):
         return True
-    if not column.endswith("_at") or not cell or not said:
+    if not column.endswith("_at") or not cell or not expected:
         return False
     with suppress(ValueError):
-        return abs(_time_of(cell) - _time_of(said)) <= _CLOCKS
+        return abs(_time_of(cell) - _time_of(expected)) <= _CLOCKS
     return False
 
 
@@ -200,13 +202,13 @@ def _time_of(text: str) -> datetime:
 
 
 def rows_of(source: Source, name: str) -> Iterator[dict[str, str]]:
-    """Yield the rows of a CSV file (RFC 4180), without the guard before what looks like a formula."""
+    """Yield the rows of a CSV file (RFC 4180), removing the formula injection guard."""
     stream = io.BufferedReader(source.open(name))
     with io.TextIOWrapper(stream, encoding="utf-8", newline="") as text:
         rows = csv.reader(text, strict=True)
         header = next(rows, None)
         if not header or len(set(header)) != len(header):
-            raise Refused(f"{name} has no header, or names a column twice.")
+            raise Refused(f"{name} has no header or has a duplicate column.")
         for row in rows:
             if len(row) != len(header):
                 raise Refused(f"{name} has a row of {len(row)} cells, not {len(header)}.")

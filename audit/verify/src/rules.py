@@ -14,16 +14,16 @@ RULES = {
     "separation of duties": "Nobody signed a change that they asked for, or a release that they sealed",
     "emergency changes": "Emergency changes were reviewed afterwards",
 }
-"""What must hold of every change, as the portal's own controls say it (assurance/rules)."""
+"""The rules for every change request, matching Gatehouse's built-in controls."""
 
 OPEN = frozenset(
     {"submitted", "checking", "blocked", "awaiting_approval", "approved", "scheduled", "queued"}
 )
-"""States of a change that has not begun."""
+"""States of a change request before deployment starts."""
 OVER = frozenset(
     {
         *("deployed", "failed", "errored", "aborted_by_freeze", "rolled_back"),
         *("rejected", "expired", "withdrawn", "superseded"),
     }
 )
-"""States of a change whose signatures and deployments are what they will always be."""
+"""States in which a change request's approvals and deployments are final."""

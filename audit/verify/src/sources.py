@@ -19,25 +19,25 @@ from audit.verify.src.limits import _NAME, MOST_BYTES, MOST_FILES, MOST_INFLATED
 
 
 class Folder:
-    """Files below a directory. Links and devices are refused, and nothing outside is opened."""
+    """The files in a directory. Rejects links and devices and opens nothing outside it."""
 
     def __init__(self, path: str) -> None:
         self.path = path
         self._sizes: dict[str, int] = {}
         for base, folders, files in os.walk(path, followlinks=False):
             for name in [*folders, *files]:
-                whole = os.path.join(base, name)  # noqa: PTH118 -- a million of them
-                self._note(whole, os.lstat(whole))
+                full_path = os.path.join(base, name)  # noqa: PTH118 -- faster for millions of files
+                self._note(full_path, os.lstat(full_path))
 
-    def _note(self, whole: str, found: os.stat_result) -> None:
-        if stat.S_ISDIR(found.st_mode):
+    def _note(self, full_path: str, file_stat: os.stat_result) -> None:
+        if stat.S_ISDIR(file_stat.st_mode):
             return
-        name = os.path.relpath(whole, self.path).replace(os.sep, "/")
-        if not stat.S_ISREG(found.st_mode):
-            raise Refused(f"{name!r:.120} is a link or a device; a file was expected.")
+        name = os.path.relpath(full_path, self.path).replace(os.sep, "/")
+        if not stat.S_ISREG(file_stat.st_mode):
+            raise Refused(f"{name!r:.120} is a link or device instead of a regular file.")
         if len(self._sizes) >= MOST_FILES:
             raise Refused(f"There are more than {MOST_FILES} files.")
-        self._sizes[name] = found.st_size
+        self._sizes[name] = file_stat.st_size
 
     def names(self) -> Iterable[str]:
         """Return the paths of all files."""
@@ -48,29 +48,29 @@ class Folder:
         return name in self._sizes
 
     def size(self, name: str) -> int:
-        """Return its size in bytes."""
+        """Return a file's size in bytes."""
         return self._sizes[name]
 
     def open(self, name: str) -> IO[bytes]:
-        """Open a file that is there."""
+        """Open a file for reading."""
         if name not in self._sizes:
-            raise Absent(f"{name} is not there.")
-        whole = os.path.join(self.path, *name.split("/"))  # noqa: PTH118 -- a string compared as it is
-        return os.fdopen(os.open(whole, os.O_RDONLY | getattr(os, "O_NOFOLLOW", 0)), "rb")
+            raise Absent(f"{name} is missing.")
+        full_path = os.path.join(self.path, *name.split("/"))  # noqa: PTH118 -- a string compared as it is
+        return os.fdopen(os.open(full_path, os.O_RDONLY | getattr(os, "O_NOFOLLOW", 0)), "rb")
 
     def close(self) -> None:
-        """There is nothing to close."""
+        """Do nothing. A folder has no open resources."""
 
 
 class Zip:
-    """Members of a ZIP. What no honest pack holds is refused before anything is unpacked."""
+    """The members of a ZIP archive. Unsafe archives are rejected before anything is extracted."""
 
     def __init__(self, path: str) -> None:
         self.path = path
         try:
             self._zip = zipfile.ZipFile(path)
         except (zipfile.BadZipFile, ValueError, EOFError, NotImplementedError) as error:
-            raise Refused(f"It is no ZIP that can be read: {error}.") from error
+            raise Refused(f"Cannot read the ZIP archive: {error}.") from error
         self._members: dict[str, zipfile.ZipInfo] = {}
         try:
             self._refuse_bombs(Path(path).stat().st_size)
@@ -80,31 +80,31 @@ class Zip:
             self._zip.close()
             raise
 
-    def _refuse_bombs(self, whole: int) -> None:
+    def _refuse_bombs(self, archive_size: int) -> None:
         members = self._zip.infolist()
         if len(members) > MOST_FILES:
             raise Refused(f"The ZIP has more than {MOST_FILES} members.")
         packed = sum(member.compress_size for member in members)
         unpacked = sum(member.file_size for member in members)
-        if packed > whole:
+        if packed > archive_size:
             raise Refused("The members of the ZIP overlap.")
-        if unpacked > MOST_BYTES or unpacked > MOST_INFLATED * whole + SMALL:
+        if unpacked > MOST_BYTES or unpacked > MOST_INFLATED * archive_size + SMALL:
             raise Refused(
-                f"The ZIP of {whole} bytes would unpack to {unpacked}: it looks like a bomb, and was "
-                "not opened."
+                f"The ZIP of {archive_size} bytes would expand to {unpacked} bytes. It looks like "
+                "a ZIP bomb and was not opened."
             )
 
     def _take(self, member: zipfile.ZipInfo) -> None:
         name = member.orig_filename
         if name != member.filename or not _NAME.fullmatch(name):
-            raise Refused(f"The ZIP has a member with the name {name!r:.120}.")
+            raise Refused(f"The ZIP has a member with the invalid name {name!r:.120}.")
         if name in self._members:
             raise Refused(f"The ZIP has two members with the name {name}.")
         if member.flag_bits & 1 or member.compress_type not in {0, 8}:
-            raise Refused(f"{name} is encrypted, or packed in an unusual way.")
+            raise Refused(f"{name} is encrypted or uses an unsupported compression method.")
         kind = stat.S_IFMT(member.external_attr >> 16)
         if kind not in {0, stat.S_IFREG}:
-            raise Refused(f"{name} is a link or a device; a file was expected.")
+            raise Refused(f"{name} is a link or device instead of a regular file.")
         self._members[name] = member
 
     def names(self) -> Iterable[str]:
@@ -116,13 +116,13 @@ class Zip:
         return name in self._members
 
     def size(self, name: str) -> int:
-        """Return its unpacked size in bytes, as it says itself; reading stops there."""
+        """Return a member's declared uncompressed size. Reading stops at that size."""
         return self._members[name].file_size
 
     def open(self, name: str) -> IO[bytes]:
-        """Open a member that is there."""
+        """Open a member for reading."""
         if name not in self._members:
-            raise Absent(f"{name} is not there.")
+            raise Absent(f"{name} is missing.")
         return _Unpacking(self._zip, self._members[name])  # type: ignore[return-value]  # the part of a stream that is used
 
     def close(self) -> None:
@@ -131,16 +131,16 @@ class Zip:
 
 
 class _Unpacking(io.RawIOBase):
-    """A member that is being unpacked: what is broken in it is refused, not raised as it comes."""
+    """Reads a ZIP member and reports corruption as a failed check."""
 
     def __init__(self, archive: zipfile.ZipFile, member: zipfile.ZipInfo) -> None:
         super().__init__()
         self._name = member.filename
         self._inner = self._refusing(lambda: archive.open(member))
 
-    def _refusing(self, act: Callable[[], Any]) -> Any:
+    def _refusing(self, operation: Callable[[], Any]) -> Any:
         try:
-            return act()
+            return operation()
         except (
             zipfile.BadZipFile,
             zlib.error,
@@ -175,26 +175,26 @@ _opened: dict[tuple[str, int], Source] = {}
 
 
 def source_at(path: str) -> Source:
-    """Open a folder or a ZIP; every worker process opens its own, since two may not share a position."""
-    here = (path, os.getpid())
-    if here not in _opened:
-        _opened[here] = Folder(path) if Path(path).is_dir() else Zip(path)
-    return _opened[here]
+    """Open a folder or ZIP archive, once per process because file positions cannot be shared."""
+    key = (path, os.getpid())
+    if key not in _opened:
+        _opened[key] = Folder(path) if Path(path).is_dir() else Zip(path)
+    return _opened[key]
 
 
 def close_sources() -> None:
-    """Close what this run opened."""
+    """Close all open sources."""
     for source in _opened.values():
         source.close()
     _opened.clear()
 
 
 def read(source: Source, name: str, limit: int = SMALL) -> bytes:
-    """Return a file's bytes.
+    """Return a file's contents.
 
     Raises:
-        Absent: it is not there.
-        Refused: it is larger than what such a file can be.
+        MissingInput: The file does not exist.
+        CheckFailed: The file exceeds the size limit.
     """
     with closing(source.open(name)) as stream:
         data: bytes = stream.read(limit + 1)
@@ -204,16 +204,16 @@ def read(source: Source, name: str, limit: int = SMALL) -> bytes:
 
 
 def hashes_of(path: str, names: list[str]) -> list[tuple[str, str]]:
-    """Return the SHA-256 of files; a file that cannot be read has a sentence instead."""
+    """Return each file's SHA-256 hash, or an error message if it is unreadable."""
     source = source_at(path)
-    found = []
+    hashes = []
     for name in names:
         digest = hashlib.sha256()
         try:
             with closing(source.open(name)) as stream:
                 for chunk in iter(partial(stream.read, 1 << 20), b""):
                     digest.update(chunk)
-            found.append((name, digest.hexdigest()))
+            hashes.append((name, digest.hexdigest()))
         except (Refused, Absent, OSError) as error:
-            found.append((name, f"it cannot be read ({error})"))
-    return found
+            hashes.append((name, f"cannot read the file ({error})"))
+    return hashes

@@ -17,7 +17,7 @@ _OF_THE_LOG, _REFUSALS = b"audit-log/1", b'"type":"audit.refusals_settled"'
 
 @dataclass(frozen=True)
 class Tiles:
-    """The tiles of a tree of a size, in a folder or a ZIP, below a prefix."""
+    """The tiles of a tree, under a prefix in a folder or ZIP archive."""
 
     path: str
     prefix: str
@@ -32,17 +32,17 @@ class Tiles:
         return -(-(self.size >> 8 * level) // WIDTH)
 
     def get(self, level: int, index: int) -> bytes | None:
-        """Return a tile's hashes; None when it is not there. A fuller tile serves as well."""
-        wanted = self.width(level, index) * HASH
+        """Return a tile's hashes, or None if it is missing. Accepts a wider tile."""
+        expected_size = self.width(level, index) * HASH
         data = self._first(str(level), index, self.width(level, index), WIDTH * HASH)
         if data is None:
             return None
-        if len(data) % HASH or len(data) < wanted:
-            raise Refused(f"{tile_path(level, index)} has {len(data)} bytes, not {wanted}.")
-        return data[:wanted]
+        if len(data) % HASH or len(data) < expected_size:
+            raise Refused(f"{tile_path(level, index)} has {len(data)} bytes, not {expected_size}.")
+        return data[:expected_size]
 
     def bundle(self, index: int) -> list[bytes] | None:
-        """Return the entries of a bundle; None when it is not there."""
+        """Return a bundle's entries, or None if it is missing."""
         width = self.width(0, index)
         data = self._first("entries", index, width, WIDTH * 65537)
         if data is None:
@@ -54,8 +54,8 @@ class Tiles:
 
     def _first(self, level: str, index: int, width: int, limit: int) -> bytes | None:
         source = source_at(self.path)
-        for each in dict.fromkeys((width, WIDTH)):
-            name = self.prefix + tile_path(level, index, each)
+        for candidate in dict.fromkeys((width, WIDTH)):
+            name = self.prefix + tile_path(level, index, candidate)
             if source.has(name):
                 return read(source, name, limit)
         return None
@@ -63,7 +63,7 @@ class Tiles:
 
 @dataclass(frozen=True)
 class Gap:
-    """Numbers of a stream that the log does not have: those between two."""
+    """Missing sequence numbers in a stream."""
 
     stream: bytes
     last: int
@@ -72,18 +72,20 @@ class Gap:
 
     def __str__(self) -> str:
         name = self.stream.decode("utf-8", "replace")
-        return f"Entry {self.number}: the stream {name} goes from {self.last} to {self.seq}."
+        return f"Entry {self.number}: the stream {name} jumps from event {self.last} to {self.seq}."
 
     def is_explained(self, refused: dict[bytes, list[int]]) -> bool:
-        """Return whether the log says of each of the numbers that what had it was refused."""
-        known = refused.get(self.stream, [])
-        between = bisect_left(known, self.seq) - bisect_right(known, self.last)
+        """Return whether the log records every missing number as a rejected entry."""
+        rejected_numbers = refused.get(self.stream, [])
+        between = bisect_left(rejected_numbers, self.seq) - bisect_right(
+            rejected_numbers, self.last
+        )
         return self.seq > self.last and between == self.seq - self.last - 1
 
 
 @dataclass
 class Part:
-    """What a worker found in some tiles of level 0 and their bundles."""
+    """A worker's results for a range of level-0 tiles and their bundles."""
 
     first: int
     roots: list[bytes | None] = field(default_factory=list)
@@ -99,12 +101,12 @@ class Part:
 
 @dataclass(frozen=True)
 class Wanted:
-    """What a worker looks for besides hashes.
+    """The checks that a worker runs in addition to hashing.
 
     Attributes:
-        entries: the bundles must be there.
-        forms: each entry must be in its canonical form; that takes about four times as long.
-        period: collect the change requests with an event in it, as ``at`` is written; None collects none.
+        entries: Require the entry bundles.
+        forms: Check that each entry is canonical, which takes about four times as long.
+        period: Collect the change requests with an event in this period, if given.
     """
 
     entries: bool
@@ -112,22 +114,22 @@ class Wanted:
     period: tuple[bytes, bytes] | None = None
 
 
-def look_at_part(tiles: Tiles, wanted: Wanted, span: tuple[int, int]) -> Part:
-    """Check some tiles of level 0: each against its bundle, each stream's numbers against a gap."""
-    part = Part(span[0])
+def look_at_part(tiles: Tiles, options: Wanted, span: tuple[int, int]) -> Part:
+    """Check a range of level-0 tiles against their bundles and look for gaps in streams."""
+    result = Part(span[0])
     for index in range(*span):
         try:
-            part.roots.append(_look_at_tile(tiles, index, part, wanted))
+            result.roots.append(_look_at_tile(tiles, index, result, options))
         except Refused as error:
-            part.roots.append(None)
-            part.problems.append(str(error))
-    return part
+            result.roots.append(None)
+            result.problems.append(str(error))
+    return result
 
 
-def _look_at_tile(tiles: Tiles, index: int, part: Part, wanted: Wanted) -> bytes | None:
+def _look_at_tile(tiles: Tiles, index: int, result: Part, options: Wanted) -> bytes | None:
     hashes = tiles.get(0, index)
-    part.tiles += hashes is not None
-    if wanted.entries:
+    result.tiles += hashes is not None
+    if options.entries:
         entries = tiles.bundle(index)
         if entries is None:
             raise Refused(f"The bundle {tile_path('entries', index)} is missing.")
@@ -136,8 +138,8 @@ def _look_at_tile(tiles: Tiles, index: int, part: Part, wanted: Wanted) -> bytes
         if hashes is not None and hashes != computed:
             raise Refused(_first_difference(index, hashes, computed))
         hashes = computed
-        part.entries += len(entries)
-        _follow_streams(index * WIDTH, entries, part, wanted)
+        result.entries += len(entries)
+        _follow_streams(index * WIDTH, entries, result, options)
     if hashes is None or len(hashes) < WIDTH * HASH:
         return None
     return root_of_perfect(hashes)
@@ -145,56 +147,56 @@ def _look_at_tile(tiles: Tiles, index: int, part: Part, wanted: Wanted) -> bytes
 
 def _first_difference(index: int, hashes: bytes, computed: bytes) -> str:
     at = next(n for n in range(WIDTH) if hashes[n * HASH :][:HASH] != computed[n * HASH :][:HASH])
-    return f"Entry {index * WIDTH + at} is not the one whose hash is in {tile_path(0, index)}."
+    return f"Entry {index * WIDTH + at} does not match its hash in {tile_path(0, index)}."
 
 
-def _follow_streams(first: int, entries: list[bytes], part: Part, wanted: Wanted) -> None:
-    """Every stream counts 1, 2, 3 …, in the order of the log."""
-    streams = part.streams
+def _follow_streams(first: int, entries: list[bytes], result: Part, options: Wanted) -> None:
+    """Check that each stream is numbered consecutively in log order."""
+    streams = result.streams
     for number, entry in enumerate(entries, first):
-        found = _tail_of(entry)
-        if found is None or not _HEAD.match(entry):
-            part.problems.append(f"Entry {number} does not begin or end as an entry does.")
+        tail = _tail_of(entry)
+        if tail is None or not _HEAD.match(entry):
+            result.problems.append(f"Entry {number} has an invalid envelope.")
             continue
-        stream, seq = found[2], int(found[3])
-        # A name may be spelled in many ways, and one is canonical.
-        if wanted.forms or b"\\" in stream:
+        stream, seq = tail[2], int(tail[3])
+        # An escaped stream name could be a non-canonical spelling of another name.
+        if options.forms or b"\\" in stream:
             _require_form(number, entry)
-        begins, last = streams.get(stream, (seq, seq - 1))
+        first_seq, last = streams.get(stream, (seq, seq - 1))
         if seq != last + 1:
-            part.gaps.append(Gap(stream, last, seq, number))
-        streams[stream] = (begins, seq)
+            result.gaps.append(Gap(stream, last, seq, number))
+        streams[stream] = (first_seq, seq)
         if stream == _OF_THE_LOG and _REFUSALS in entry:
-            part.refused += _refused_in(entry)
-        if wanted.period and stream.startswith(b"change-request/"):
-            _collect_change(part, wanted.period, number, entry, found)
+            result.refused += _refused_in(entry)
+        if options.period and stream.startswith(b"change-request/"):
+            _collect_change(result, options.period, number, entry, tail)
 
 
 def _collect_change(
-    part: Part, period: tuple[bytes, bytes], number: int, entry: bytes, tail: re.Match[bytes]
+    result: Part, period: tuple[bytes, bytes], number: int, entry: bytes, tail: re.Match[bytes]
 ) -> None:
-    """Note which change requests there are, and which had an event in the period."""
+    """Collect the change requests and note which had an event in the period."""
     since, until = period
     if since <= entry[7:34] < until:
-        part.active.add(tail[2])
-    # By its number, not by what it says it is, which could be spelled so that it is not found.
+        result.active.add(tail[2])
+    # Use the sequence number, because the type could be spelled in a way that evades a search.
     if tail[3] == b"1":
-        part.submitted.append((number, entry))
+        result.submitted.append((number, entry))
 
 
 def _refused_in(entry: bytes) -> list[tuple[bytes, int]]:
-    """Return the numbers of streams that an entry says were refused, if it is one that does."""
+    """Return the streams and sequence numbers of the rejected entries that an entry lists."""
     body = entry_of(entry)["body"]
     data = body.get("data")
     if body.get("type") != "audit.refusals_settled" or not isinstance(data, dict):
         return []
     refused = data.get("refused")
-    # Whoever records past the portal may give it any form: then it explains nothing, and stops nobody.
+    # A forged event can have any structure. Invalid items explain nothing and are ignored.
     return [
-        (each[0].encode(), each[1])
-        for each in (refused if isinstance(refused, list) else [])
-        if isinstance(each, list)
-        and len(each) == 2
-        and isinstance(each[0], str)
-        and type(each[1]) is int
+        (item[0].encode(), item[1])
+        for item in (refused if isinstance(refused, list) else [])
+        if isinstance(item, list)
+        and len(item) == 2
+        and isinstance(item[0], str)
+        and type(item[1]) is int
     ]

@@ -22,7 +22,7 @@ _GRANTED = (b"\x00", b"\x01")
 
 @dataclass(frozen=True)
 class Stamp:
-    """What an RFC 3161 response says; whose signature it has is not looked at."""
+    """The contents of an RFC 3161 response. Its signature is not verified."""
 
     time: str
     hash: str
@@ -34,44 +34,44 @@ class Stamp:
         [response] = _der(raw, _SEQUENCE)
         status, token = _der(response, _SEQUENCE, _SEQUENCE)
         if _der(status, _INTEGER)[0] not in _GRANTED:
-            raise Refused("The authority granted no time stamp.")
+            raise Refused("The authority did not grant the timestamp.")
         kind, content = _der(token, _OID, _TAGGED)
         [signed] = _der(content, _SEQUENCE)
         encapsulated = _der(signed, _INTEGER, 0x31, _SEQUENCE)[2]
         inner, content = _der(encapsulated, _OID, _TAGGED)
         if (kind, inner) != (_SIGNED_DATA, _TST_INFO):
-            raise Refused("It is no time stamp.")
+            raise Refused("The file is not a timestamp.")
         [info] = _der(_der(content, _OCTETS)[0], _SEQUENCE)
         _, _, stamped, _, time = _der(info, _INTEGER, _OID, _SEQUENCE, _INTEGER, _TIME)
         algorithm, imprint = _der(stamped, _SEQUENCE, _OCTETS)
-        named = _HASHES.get(_der(algorithm, _OID)[0])
-        if named is None:
-            raise Refused("The time stamp is over a hash that is not known here.")
-        return cls(_moment(time), named, imprint)
+        hash_name = _HASHES.get(_der(algorithm, _OID)[0])
+        if hash_name is None:
+            raise Refused("The timestamp uses an unsupported hash algorithm.")
+        return cls(_moment(time), hash_name, imprint)
 
 
 def _der(data: bytes, *tags: int) -> list[bytes]:
     """Return the contents of the first elements of DER, which must have these tags; more may follow."""
-    found, at = [], 0
+    elements, offset = [], 0
     for tag in tags:
-        if at + 2 > len(data) or data[at] != tag:
-            raise Refused("It is not in the form of a time stamp (DER).")
-        length, at = data[at + 1], at + 2
+        if offset + 2 > len(data) or data[offset] != tag:
+            raise Refused("The timestamp is not valid DER.")
+        length, offset = data[offset + 1], offset + 2
         if length & 0x80:
             size = length & 0x7F
             if not 0 < size <= 4:
-                raise Refused("It is not in the form of a time stamp (DER).")
-            length, at = int.from_bytes(data[at : at + size], "big"), at + size
-        if at + length > len(data):
-            raise Refused("The time stamp is cut short.")
-        found.append(data[at : at + length])
-        at += length
-    return found
+                raise Refused("The timestamp is not valid DER.")
+            length, offset = int.from_bytes(data[offset : offset + size], "big"), offset + size
+        if offset + length > len(data):
+            raise Refused("The timestamp is truncated.")
+        elements.append(data[offset : offset + length])
+        offset += length
+    return elements
 
 
 def _moment(raw: bytes) -> str:
-    found = re.fullmatch(rb"(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(?:\.\d{1,9})?Z", raw)
-    if found is None:
-        raise Refused("The time stamp says no time.")
-    year, month, day, hour, minute, second = (part.decode() for part in found.groups())
+    match = re.fullmatch(rb"(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(?:\.\d{1,9})?Z", raw)
+    if match is None:
+        raise Refused("The timestamp has an invalid time.")
+    year, month, day, hour, minute, second = (part.decode() for part in match.groups())
     return f"{year}-{month}-{day} {hour}:{minute}:{second} UTC"

@@ -23,7 +23,7 @@ from audit.verify.src.workers import Workers
 
 @dataclass
 class Tree:
-    """A tree that was recomputed from its tiles: what lies under the signed root."""
+    """A tree recomputed from its tiles."""
 
     tiles: Tiles
     root: bytes
@@ -42,22 +42,26 @@ class Tree:
             if width:
                 data = self.tiles.get(level, size >> 8 * (level + 1))
                 if data is None:
-                    raise Absent(f"The tiles do not reach back to size {size}.")
-                nodes += frontier_of(data[at : at + HASH] for at in range(0, width * HASH, HASH))
+                    raise Absent(f"The tiles needed for size {size} are missing.")
+                nodes += frontier_of(
+                    data[offset : offset + HASH] for offset in range(0, width * HASH, HASH)
+                )
         return fold(nodes)
 
 
 def rebuild(
-    report: Report, check: str, workers: Workers, tiles: Tiles, wanted: Wanted, *, whole: bool
+    report: Report, check: str, workers: Workers, tiles: Tiles, options: Wanted, *, whole: bool
 ) -> Tree:
-    """Recompute the root from the tiles; ``whole`` says that no tile of level 0 may be missing."""
+    """Recompute the root from the tiles. If ``whole`` is true, all level-0 tiles are required."""
     step = 64
-    spans = [(at, min(at + step, tiles.count(0))) for at in range(0, tiles.count(0), step)]
+    spans = [
+        (offset, min(offset + step, tiles.count(0))) for offset in range(0, tiles.count(0), step)
+    ]
     tree = Tree(tiles, EMPTY_ROOT, 0, 0, {}, [], set())
     below: list[bytes | None] = []
     gaps: list[Gap] = []
     refused: dict[bytes, set[int]] = defaultdict(set)
-    for part in workers.map(partial(look_at_part, tiles, wanted), spans):
+    for part in workers.map(partial(look_at_part, tiles, options), spans):
         below += part.roots
         tree.tiles_seen += part.tiles
         tree.entries += part.entries
@@ -77,19 +81,19 @@ def rebuild(
 
 
 def _judge_gaps(report: Report, check: str, gaps: list[Gap], refused: dict[bytes, set[int]]) -> int:
-    """Say which gaps nothing explains; return how many the log explains."""
-    known = {stream: sorted(numbers) for stream, numbers in refused.items()}
+    """Report unexplained gaps and return the number of explained ones."""
+    rejected_numbers = {stream: sorted(numbers) for stream, numbers in refused.items()}
     explained = []
     for gap in gaps:
-        if gap.is_explained(known):
+        if gap.is_explained(rejected_numbers):
             explained.append(gap)
         else:
             report.wrong(check, str(gap))
     if explained:
         report.limit(
             check,
-            f"Gaps in streams that the log itself explains: {len(explained)}. What had the missing numbers "
-            f"was refused, and looked into (audit.refusals_settled). {explained[0]}",
+            f"Stream gaps that the log explains: {len(explained)}. The missing entries were "
+            f"rejected and reviewed (audit.refusals_settled). {explained[0]}",
         )
     return len(explained)
 
@@ -123,13 +127,12 @@ def _hashes_above(tiles: Tiles, level: int, index: int, below: list[bytes | None
     data = tiles.get(level, index)
     if data is None:
         raise Refused(f"The tile {tile_path(level, index)} is missing.")
-    hashes = [data[at : at + HASH] for at in range(0, len(data), HASH)]
+    hashes = [data[offset : offset + HASH] for offset in range(0, len(data), HASH)]
     for number, node in enumerate(hashes, index * WIDTH):
         computed = below[number] if number < len(below) else None
         if computed is not None and computed != node:
             raise Refused(
-                f"{tile_path(level - 1, number)} is not the tile whose hash is in "
-                f"{tile_path(level, index)}."
+                f"{tile_path(level - 1, number)} does not match its hash in {tile_path(level, index)}."
             )
     return hashes
 
@@ -141,4 +144,4 @@ def _edge(tiles: Tiles, level: int) -> list[bytes]:
     data = tiles.get(level, tiles.size >> 8 * (level + 1))
     if data is None:
         raise Refused(f"The partial tile of level {level} is missing.")
-    return frontier_of(data[at : at + HASH] for at in range(0, len(data), HASH))
+    return frontier_of(data[offset : offset + HASH] for offset in range(0, len(data), HASH))

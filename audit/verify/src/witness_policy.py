@@ -12,7 +12,7 @@ from audit.verify.src.parsing import number_of
 
 @dataclass
 class Policy:
-    """A tlog-policy: the keys of logs and witnesses, and who must have cosigned."""
+    """A tlog-policy: the keys of logs and witnesses, and the required quorum."""
 
     logs: list[Key] = field(default_factory=list)
     witnesses: dict[str, Key] = field(default_factory=dict)
@@ -21,48 +21,48 @@ class Policy:
 
     @classmethod
     def of(cls, raw: bytes) -> Policy:
-        """Read one."""
-        found = cls()
+        """Parse a policy file."""
+        policy = cls()
         for number, line in enumerate(raw.decode("utf-8", "surrogateescape").split("\n"), 1):
-            words = line.split()
-            if not words or words[0].startswith("#"):
+            tokens = line.split()
+            if not tokens or tokens[0].startswith("#"):
                 continue
             try:
-                found._take(*words)
+                policy._take(*tokens)
             except (KeyError, TypeError, ValueError) as error:
-                raise Refused(f"Line {number} of the policy is none: {line!r:.60}.") from error
-        if not found.quorum:
-            raise Refused("The policy names no quorum.")
-        return found
+                raise Refused(f"Line {number} of the policy is invalid: {line!r:.60}.") from error
+        if not policy.quorum:
+            raise Refused("The policy has no quorum line.")
+        return policy
 
-    def _take(self, verb: str, *rest: str) -> None:
-        if verb == "log" and rest:
+    def _take(self, directive: str, *rest: str) -> None:
+        if directive == "log" and rest:
             self.logs.append(self._another(Key.of(rest[0]), self.logs))
-        elif verb == "witness" and len(rest) > 1:
+        elif directive == "witness" and len(rest) > 1:
             self._new(rest[0])
             self.witnesses[rest[0]] = self._another(Key.of(rest[1]), self.witnesses.values())
-        elif verb == "group" and len(rest) > 2:
+        elif directive == "group" and len(rest) > 2:
             self._new(rest[0])
             self._group(rest[0], rest[1], rest[2:])
-        elif verb == "quorum" and len(rest) == 1 and not self.quorum:
+        elif directive == "quorum" and len(rest) == 1 and not self.quorum:
             if rest[0] != "none" and not self._known(rest[0]):
                 raise ValueError(rest[0])
             self.quorum = rest[0]
         else:
-            raise ValueError(verb)
+            raise ValueError(directive)
 
-    def _group(self, name: str, said: str, members: tuple[str, ...]) -> None:
-        needed = {"any": 1, "all": len(members)}.get(said) or number_of(said)
+    def _group(self, name: str, threshold: str, members: tuple[str, ...]) -> None:
+        needed = {"any": 1, "all": len(members)}.get(threshold) or number_of(threshold)
         taken = [member for _, others in self.groups.values() for member in others]
         if not 1 <= needed <= len(members) or not all(map(self._known, members)):
             raise ValueError(name)
         if len({*taken, *members}) != len(taken) + len(members):
-            raise Refused(f"A member of the policy's group {name:.80} counts twice.")
+            raise Refused(f"A member of the policy's group {name:.80} is listed more than once.")
         self.groups[name] = (needed, members)
 
     @staticmethod
     def _another(key: Key, others: Iterable[Key]) -> Key:
-        """Return the key; one key under two names would count as two."""
+        """Return the key if it is unique. One key under two names would count twice."""
         if any(key.public == other.public for other in others):
             raise Refused(f"The policy lists the key of {key.name:.80} twice.")
         return key
@@ -75,12 +75,12 @@ class Policy:
             raise ValueError(name)
 
     def is_met_by(self, keys: Iterable[Key], name: str = "") -> bool:
-        """Return whether cosignatures by these keys make up the quorum."""
-        have, name = list(keys), name or self.quorum
+        """Return whether cosignatures by these keys meet the quorum."""
+        cosigners, name = list(keys), name or self.quorum
         if name == "none":
             return True
         if name in self.witnesses:
-            return self.witnesses[name] in have
-        # A group is defined from names above it, so that this ends.
+            return self.witnesses[name] in cosigners
+        # Groups refer only to earlier names, so the recursion terminates.
         needed, members = self.groups[name]
-        return sum(self.is_met_by(have, member) for member in members) >= needed
+        return sum(self.is_met_by(cosigners, member) for member in members) >= needed

@@ -10,7 +10,7 @@ from typing import Any
 
 
 class Workers:
-    """Several processes where that helps, one where it does not."""
+    """Runs tasks in a process pool, or in this process if a pool is unavailable or not needed."""
 
     def __init__(self, jobs: int) -> None:
         self._jobs = jobs
@@ -18,7 +18,7 @@ class Workers:
         self._ended = False
 
     def map(self, function: Callable[[Any], Any], tasks: Iterable[Any]) -> Iterator[Any]:
-        """Yield the results in the order of the tasks; a few tasks are taken ahead, never all."""
+        """Yield results in task order, reading only a few tasks ahead."""
         if self._jobs > 1 and self._pool is None:
             with suppress(OSError, ImportError, ValueError):
                 self._pool = get_context().Pool(self._jobs)
@@ -38,7 +38,7 @@ class Workers:
             yield task
 
     def close(self) -> None:
-        """End the processes."""
+        """Terminate the worker processes."""
         self._ended = True
         if self._pool is not None:
             self._pool.terminate()
