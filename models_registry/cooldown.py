@@ -1,4 +1,4 @@
-"""How long a model that was trained again is left alone."""
+"""The cooldown between training runs of a model."""
 
 from datetime import datetime, timedelta
 
@@ -8,18 +8,17 @@ from models_registry.models import RegisteredModel, RetrainingRequest, Retrainin
 
 
 def cools_until(model: RegisteredModel, trigger: RetrainingTrigger) -> datetime | None:
-    """Return when the model may be trained again; None for now.
+    """Return when the model's cooldown ends, or None if no cooldown is active.
 
-    What counts is when a training was begun, or may have been, by whatever tool. A call that surely began
-    none leaves no trace here.
+    The cooldown runs from the last call that may have started a run, in any tool.
     """
-    begun = (
+    last_called_at = (
         RetrainingRequest.objects.filter(model=model, called_at__isnull=False)
         .order_by("-called_at")
         .values_list("called_at", flat=True)
         .first()
     )
-    if begun is None:
+    if last_called_at is None:
         return None
-    until = begun + timedelta(seconds=trigger.cooldown_seconds)
+    until = last_called_at + timedelta(seconds=trigger.cooldown_seconds)
     return until if until > timezone.now() else None

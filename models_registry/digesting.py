@@ -1,8 +1,8 @@
-"""The digest of a model version: over its files, read by us, or over what MLflow says of it.
+"""Compute a model version's digest from its files or, failing that, its MLflow metadata.
 
-``gatehouse.model-files/v1``: SHA-256 of the canonical JSON of ``{"model": "gatehouse.model-files/v1",
-"files": [{"path", "size", "sha256"}, …]}``, files in the order of their paths. Whoever has the files can
-compute it again.
+``gatehouse.model-files/v1`` is the SHA-256 of the canonical JSON of ``{"model":
+"gatehouse.model-files/v1", "files": [{"path", "size", "sha256"}, …]}``, with files sorted by path.
+Anyone with the files can recompute it.
 """
 
 import hashlib
@@ -25,10 +25,10 @@ from models_registry.models import ModelVersion
 
 MLMODEL: Final = "MLmodel"
 LARGEST_MLMODEL: Final = 1024 * 1024
-"""Bytes of the MLmodel file that are parsed; a larger one is hashed only."""
+"""A larger MLmodel file is hashed but not parsed."""
 LARGEST_WHOLE: Final = 2**53 - 1
-"""A larger number is kept as text: not everybody who reads JSON can hold it."""
-#: What PyYAML raises beside its own errors for odd values: a date that is none, `!!bool maybe`, deep nesting.
+"""Larger integers are stored as strings, because some JSON parsers lose precision."""
+# Errors that PyYAML raises for odd input, such as invalid dates, `!!bool maybe` or deep nesting.
 _UNREADABLE: Final = (
     yaml.YAMLError,
     ValueError,
@@ -38,7 +38,7 @@ _UNREADABLE: Final = (
     TypeError,
     RecursionError,
 )
-#: Aliases let a small file stand for an endless value; nobody reads more of it than this.
+# YAML aliases let a small file expand to a huge value, so limit how much is rendered.
 _SHORTLY: Final = reprlib.Repr()
 _SHORTLY.maxlevel = 4
 _SHORTLY.maxdict = _SHORTLY.maxlist = _SHORTLY.maxtuple = _SHORTLY.maxset = 20
@@ -46,22 +46,22 @@ _SHORTLY.maxstring = _SHORTLY.maxother = 200
 
 
 class _Loader(yaml.SafeLoader):
-    """Plain values, and no merge keys: nested, they grow without end, and MLflow writes none."""
+    """A safe loader without merge keys, which can expand exponentially. MLflow never writes them."""
 
     def flatten_mapping(self, node: yaml.MappingNode) -> None:
-        """Leave ``<<`` where it is; it is refused as a key that nobody knows."""
+        """Leave ``<<`` unprocessed so that it is rejected as an unknown key."""
 
 
 @dataclass
 class FilesRead:
-    """What became of reading a version's files.
+    """The result of reading a version's files.
 
     Attributes:
-        uri: where they lie.
-        sentence: what the digest stands on, or why they could not be read.
-        files: each with its digest; None if they could not be read.
-        description: the MLmodel file as a mapping; empty without one.
-        remarks: what is odd about them.
+        uri: The download URI.
+        sentence: What the digest covers, or why the files could not be read.
+        files: The files with their digests, or None if they could not be read.
+        description: The parsed MLmodel file. Empty if there is none.
+        remarks: Warnings about the files.
     """
 
     uri: str
@@ -72,33 +72,33 @@ class FilesRead:
 
     @property
     def size(self) -> int | None:
-        """Bytes of all of them."""
-        return None if self.files is None else sum(each["size"] for each in self.files)
+        """Total size in bytes."""
+        return None if self.files is None else sum(file["size"] for file in self.files)
 
 
 def read_files(
     client: ModelRegistry, version: StoredVersion, *, tell: Callable[[], None] = lambda: None
 ) -> FilesRead:
-    """Read the files of a version and compute their digests, one block at a time.
+    """Stream a version's files and compute their digests.
 
     Args:
-        tell: called before each file and after each block, to renew a lease.
+        tell: Called before each file and after each block, to renew a lease.
 
     Raises:
-        RegistryUnavailable: MLflow did not answer; trying again may help.
-        RegistryErred: it cannot read them itself, now or ever.
+        RegistryUnavailable: MLflow did not respond. A retry may succeed.
+        RegistryServerError: MLflow cannot read the files, temporarily or permanently.
     """
     if not version.uri:
-        return FilesRead("", "MLflow does not say where the files lie, so they were not read.")
+        return FilesRead("", "The files were not read because MLflow returned no download URI.")
     try:
         return _read(client, version, tell)
-    except RegistryRefused as refusal:
-        return without_files(client, version, refusal.sentence)
+    except RegistryRefused as error:
+        return without_files(client, version, error.sentence)
 
 
-def without_files(client: ModelRegistry, version: StoredVersion, why: str) -> FilesRead:
-    """Return what is known of a version whose files cannot be read."""
-    return _described_alone(client, version, f"The files could not be read: {why}")
+def without_files(client: ModelRegistry, version: StoredVersion, reason: str) -> FilesRead:
+    """Return the result for a version whose files cannot be read."""
+    return _described_alone(client, version, f"The files could not be read: {reason}")
 
 
 def digest_of_files(files: list[dict[str, Any]]) -> str:
@@ -107,7 +107,7 @@ def digest_of_files(files: list[dict[str, Any]]) -> str:
 
 
 def digest_of_record(version: ModelVersion) -> str:
-    """Return the digest of what MLflow says about a version whose files could not be read."""
+    """Return the digest of a version's MLflow metadata, for use when its files are unreadable."""
     registered = version.registered_at
     return _digest(
         {
@@ -123,7 +123,7 @@ def digest_of_record(version: ModelVersion) -> str:
 
 
 def flavours_of(description: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the flavours of an MLmodel file, each with its plain members."""
+    """Return the flavors in an MLmodel file, with their fields converted to scalars."""
     flavours = description.get("flavors")
     if not isinstance(flavours, dict):
         return {}
@@ -143,22 +143,22 @@ def signature_of(description: Mapping[str, Any]) -> dict[str, Any]:
     return {part: columns for part, columns in parts.items() if columns}
 
 
-def _read(client: ModelRegistry, version: StoredVersion, tell: Callable[[], None]) -> FilesRead:
-    uri, listed = version.uri, client.files(version)
-    if not listed:
-        return FilesRead(
-            uri, "MLflow lists no files of this version, so there was nothing to read."
-        )
+def _read(
+    client: ModelRegistry, version: StoredVersion, on_progress: Callable[[], None]
+) -> FilesRead:
+    uri, remote_files = version.uri, client.files(version)
+    if not remote_files:
+        return FilesRead(uri, "MLflow lists no files for this version.")
     limit = settings.MODEL_FILES_MAX_BYTES
-    announced = sum(file.size or 0 for file in listed)
-    too_large = f"The files have more than {limit} bytes, which is the most that Gatehouse reads of a model."
-    if announced > limit:
+    reported_size = sum(file.size or 0 for file in remote_files)
+    too_large = f"The files exceed the limit of {limit} bytes per model."
+    if reported_size > limit:
         return _described_alone(client, version, too_large)
-    read = FilesRead(uri, "")
-    read.files, size = [], 0
-    for file in listed:
-        digest, length, kept = hashlib.sha256(), 0, b""
-        tell()
+    scan = FilesRead(uri, "")
+    scan.files, size = [], 0
+    for file in remote_files:
+        digest, length, mlmodel_bytes = hashlib.sha256(), 0, b""
+        on_progress()
         for block in client.read(version, file.path):
             digest.update(block)
             length += len(block)
@@ -166,27 +166,27 @@ def _read(client: ModelRegistry, version: StoredVersion, tell: Callable[[], None
             if size > limit:
                 return _described_alone(client, version, too_large)
             if file.path == MLMODEL and length <= LARGEST_MLMODEL:
-                kept += block
-            tell()
-        read.files.append({"path": file.path, "size": length, "sha256": digest.hexdigest()})
+                mlmodel_bytes += block
+            on_progress()
+        scan.files.append({"path": file.path, "size": length, "sha256": digest.hexdigest()})
         if file.path == MLMODEL:
-            read.description = _described(kept, read.remarks)
-    read.sentence = f"The digest is over the model's {len(read.files)} files, {size} bytes."
-    return read
+            scan.description = _described(mlmodel_bytes, scan.remarks)
+    scan.sentence = f"The digest covers the model's {len(scan.files)} files ({size} bytes)."
+    return scan
 
 
-def _described_alone(client: ModelRegistry, version: StoredVersion, sentence: str) -> FilesRead:
-    """Read the MLmodel file only: it has its place, and says in which format the model is."""
-    read, kept = FilesRead(version.uri, sentence), b""
+def _described_alone(client: ModelRegistry, version: StoredVersion, message: str) -> FilesRead:
+    """Read only the MLmodel file, which has a fixed path and identifies the model format."""
+    scan, mlmodel_bytes = FilesRead(version.uri, message), b""
     try:
         for block in client.read(version, MLMODEL):
-            kept += block
-            if len(kept) > LARGEST_MLMODEL:
-                return read
+            mlmodel_bytes += block
+            if len(mlmodel_bytes) > LARGEST_MLMODEL:
+                return scan
     except RegistryError:
-        return read
-    read.description = _described(kept, read.remarks)
-    return read
+        return scan
+    scan.description = _described(mlmodel_bytes, scan.remarks)
+    return scan
 
 
 def _described(raw: bytes, remarks: list[str]) -> Mapping[str, Any]:
@@ -196,21 +196,21 @@ def _described(raw: bytes, remarks: list[str]) -> Mapping[str, Any]:
         document = None
     if isinstance(document, dict):
         return document
-    remarks.append("Its MLmodel file is not YAML, so flavours and signature are unknown.")
+    remarks.append("The MLmodel file is not valid YAML, so the flavors and signature are unknown.")
     return {}
 
 
-def _yaml(said: str) -> Any:
-    return yaml.load(said, Loader=_Loader)  # noqa: S506 -- a safe loader
+def _yaml(source: str) -> Any:
+    return yaml.load(source, Loader=_Loader)  # noqa: S506 -- a safe loader
 
 
-def _columns(said: object) -> list[dict[str, str]]:
-    if isinstance(said, str):
+def _columns(schema: object) -> list[dict[str, str]]:
+    if isinstance(schema, str):
         try:
-            said = _yaml(said)  # JSON inside of YAML
+            schema = _yaml(schema)  # JSON inside of YAML
         except _UNREADABLE:
             return []
-    rows = [row for row in said if isinstance(row, dict)] if isinstance(said, list) else []
+    rows = [row for row in schema if isinstance(row, dict)] if isinstance(schema, list) else []
     return [{"name": _words(row.get("name")), "type": _type_of(row)} for row in rows[:1000]]
 
 
@@ -228,14 +228,14 @@ def _plain(value: object) -> Any:
 
 
 def _words(value: object) -> str:
-    """Return a value of the file as text that PostgreSQL can keep, however odd and however large it is."""
+    """Convert any YAML value to a bounded string that PostgreSQL can store."""
     if value is None:
         return ""
     try:
-        said = value if isinstance(value, str) else _SHORTLY.repr(value)
-    except ValueError:  # Python writes no whole number of more than 4,300 digits
-        said = "a number too large to be written"
-    return said[:500].encode("utf-8", "replace").decode().replace("\x00", "�")
+        text = value if isinstance(value, str) else _SHORTLY.repr(value)
+    except ValueError:  # Python does not format integers with more than 4,300 digits
+        text = "a number too large to be written"
+    return text[:500].encode("utf-8", "replace").decode().replace("\x00", "�")
 
 
 def _digest(document: dict[str, Any]) -> str:

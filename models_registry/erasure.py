@@ -1,4 +1,4 @@
-"""What this app erases of a person: what they wrote, and the names under which they made models."""
+"""Erase a user's comments and their name from model versions."""
 
 from typing import Any
 
@@ -17,52 +17,52 @@ _ROLES = ("trained_by", "registered_by")
 
 
 def erase(person: User) -> Erased:
-    """That a finding was settled or a training asked for stays, without the words.
+    """Erase the user's comments and reasons, and pseudonymize their name in model versions.
 
-    Of models the pseudonym takes the name's place.
-    What is taken in of MLflow later holds the name again, unless it is erased there, too.
+    Findings and requests are kept. Later imports contain the name again unless it is also erased in
+    MLflow.
     """
-    settled = Finding.objects.filter(settled_by=person).exclude(comment="")
-    comments = settled.update(comment=ERASED)
+    resolved = Finding.objects.filter(settled_by=person).exclude(comment="")
+    comments = resolved.update(comment=ERASED)
     erased = Erased({"comments": comments, "models": 0, "reasons": _reasons_of(person)})
-    known = names_of(person)
-    for version in _perhaps_made_by(known):
-        changed = _renamed(version, known, person.pseudonym)
+    names = names_of(person)
+    for version in _perhaps_made_by(names):
+        changed = _renamed(version, names, person.pseudonym)
         if changed:
             version.save(update_fields=changed)
             erased.counts["models"] += 1
         for role in set(changed).intersection(_ROLES):
-            taken_in = str(ModelEvent.VERSION_TAKEN_IN)
-            erased.taken += take_field(version.audit_stream, taken_in, role)
+            event_name = str(ModelEvent.VERSION_TAKEN_IN)
+            erased.taken += take_field(version.audit_stream, event_name, role)
     return erased
 
 
 def _reasons_of(person: User) -> int:
-    asked = RetrainingRequest.objects.filter(requested_by=person)
-    asked.exclude(override="").update(override=ERASED)
-    return asked.exclude(reason=ERASED).update(reason=ERASED)
+    requests = RetrainingRequest.objects.filter(requested_by=person)
+    requests.exclude(override="").update(override=ERASED)
+    return requests.exclude(reason=ERASED).update(reason=ERASED)
 
 
-def _perhaps_made_by(known: set[str]) -> list[ModelVersion]:
+def _perhaps_made_by(names: set[str]) -> list[ModelVersion]:
     rows = ModelVersion.objects.annotate(
         trainer=Lower("trained_by"),
         registrar=Lower("registered_by"),
         tagged=Lower(Cast("run_tags", TextField())),
     )
-    named = Q(trainer__in=known) | Q(registrar__in=known)
-    for name in known:
-        named |= Q(tagged__contains=name)
-    return list(rows.filter(named).order_by("pk")) if known else []
+    condition = Q(trainer__in=names) | Q(registrar__in=names)
+    for name in names:
+        condition |= Q(tagged__contains=name)
+    return list(rows.filter(condition).order_by("pk")) if names else []
 
 
-def _renamed(version: ModelVersion, known: set[str], pseudonym: str) -> list[str]:
-    """Put the pseudonym where the name is; return the fields in which it was."""
-    changed = [role for role in _ROLES if getattr(version, role).casefold() in known]
+def _renamed(version: ModelVersion, names: set[str], pseudonym: str) -> list[str]:
+    """Replace the user's names with the pseudonym and return the changed fields."""
+    changed = [role for role in _ROLES if getattr(version, role).casefold() in names]
     for role in changed:
         setattr(version, role, pseudonym)
     tags: dict[str, Any] = {
-        key: pseudonym if str(said).casefold() in known else said
-        for key, said in version.run_tags.items()
+        key: pseudonym if str(value).casefold() in names else value
+        for key, value in version.run_tags.items()
     }
     if tags != version.run_tags:
         version.run_tags = tags

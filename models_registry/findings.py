@@ -1,4 +1,4 @@
-"""Opening findings: what happened in MLflow without the portal. Called inside of an action."""
+"""Open findings for changes made in MLflow outside Gatehouse. Call from inside an action."""
 
 from typing import Any
 
@@ -19,7 +19,7 @@ def find(
     environment: Environment | None = None,
     **facts: Any,
 ) -> Finding:
-    """Open a finding and record it; without an environment it is that which the version serves, if any."""
+    """Open and audit a finding. The environment defaults to one that serves the version."""
     if environment is None and version is not None:
         environment = next(iter(environments_serving(version)), None)
     finding = Finding(

@@ -1,9 +1,8 @@
-"""Whether MLflow still has, under its name and number, the version that was taken in and approved.
+"""Check that a name and number in MLflow still refer to the imported and approved version.
 
-MLflow counts the versions of a model from 1, also when the model was deleted and another one got its name
-(mlflow/store/model_registry/sqlalchemy_store.py, ``create_model_version``). So a name and a number may lead
-to a stranger. A version is known by when the model and it were made, by its source and by its run; and its
-files by their digest.
+MLflow numbers versions from 1 again when a deleted model's name is reused (``create_model_version``
+in mlflow/store/model_registry/sqlalchemy_store.py). A version is therefore identified by its own
+and its model's creation times, its source, its run and the digest of its files.
 """
 
 from collections.abc import Collection
@@ -17,46 +16,46 @@ SEAL_ANOTHER: Final = "Seal a release with a version that is there."
 
 
 def name_now(client: ModelRegistry, model: RegisteredModel) -> str:
-    """Return how MLflow calls the model now; empty if it is there no more.
+    """Return the model's current name in MLflow, or an empty string if it was deleted.
 
-    Whoever renamed it a moment ago was not seen by the comparison yet.
+    Detects renames that the sync has not seen yet.
     """
-    there = client.model(model.name)
-    if there is not None and _is_it(model, there):
+    remote = client.model(model.name)
+    if remote is not None and _is_it(model, remote):
         return model.name
     if model.created_in_mlflow_at is None:
         return ""
-    every = (each for page in client.model_pages() for each in page)
-    return next((each.name for each in every if _is_it(model, each)), "")
+    all_models = (candidate for page in client.model_pages() for candidate in page)
+    return next((candidate.name for candidate in all_models if _is_it(model, candidate)), "")
 
 
 def difference(client: ModelRegistry, version: ModelVersion, name: str) -> str:
-    """Return what MLflow has instead of the version, as a sentence; empty if it has the version itself.
+    """Describe how MLflow's version differs from the imported one. Empty if they match.
 
     Args:
-        name: of the model now, from ``name_now``.
+        name: The model's current name, from ``get_current_model_name``.
     """
     if not name:
         return f"The model {version.model.name} was deleted in MLflow, or another one has its name now."
-    seen = client.version(name, version.number)
-    if seen is None:
+    remote = client.version(name, version.number)
+    if remote is None:
         return f"MLflow has no version {version.number} of {version.model.name} any more."
     before = (version.registered_at, version.source, version.run_id)
-    if (seen.created_at, seen.source, seen.run_id[:100]) == before:
+    if (remote.created_at, remote.source, remote.run_id[:100]) == before:
         return ""
     return (
-        f"MLflow has another version as {version} now: it comes from {seen.source or 'nowhere'}, and "
+        f"MLflow has another version as {version} now: it comes from {remote.source or 'nowhere'}, and "
         f"{version.source or 'one without a source'} was taken in."
     )
 
 
 def obstacles_of(versions: Collection[ArtifactVersion]) -> list[str]:
-    """Return a sentence per model version that is not to be deployed any more; at most one query."""
-    models = [each.pk for each in versions if each.artifact.kind == ArtifactKind.MODEL]
+    """Return a message for each model version that must not be deployed. Runs at most one query."""
+    models = [version.pk for version in versions if version.artifact.kind == ArtifactKind.MODEL]
     if not models:
         return []
-    known = ModelVersion.objects.filter(artifact_version__in=models).select_related("model")
-    return [words for row in known.order_by("pk") if (words := _obstacle(row))]
+    rows = ModelVersion.objects.filter(artifact_version__in=models).select_related("model")
+    return [message for row in rows.order_by("pk") if (message := _obstacle(row))]
 
 
 def _obstacle(row: ModelVersion) -> str:
@@ -67,6 +66,6 @@ def _obstacle(row: ModelVersion) -> str:
     return ""
 
 
-def _is_it(model: RegisteredModel, seen: ModelSeen) -> bool:
-    made = model.created_in_mlflow_at
-    return made is None or seen.created_at is None or seen.created_at == made
+def _is_it(model: RegisteredModel, remote: ModelSeen) -> bool:
+    created_at = model.created_in_mlflow_at
+    return created_at is None or remote.created_at is None or remote.created_at == created_at

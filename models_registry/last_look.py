@@ -1,4 +1,4 @@
-"""The last look, right before something is deployed: its models are still those that were approved."""
+"""Pre-deployment check that models in MLflow still match the approved versions."""
 
 import time
 from collections.abc import Callable, Iterable
@@ -22,20 +22,21 @@ from models_registry.models.version import UNREADABLE_FILES
 from models_registry.work import RENEW_SECONDS, connect
 
 FRESH: Final = timedelta(minutes=1)
-"""An answer of this age is not asked for again."""
+"""A result newer than this is reused."""
 
 
 def confirm(versions: Iterable[ModelVersion]) -> bool:
-    """Ask MLflow for each version that it has not spoken of just now; return False while another worker does.
+    """Check each version without a recent result. Return False if another worker is checking one.
 
-    Nothing is raised when it does not answer: how old its last word is, is judged by whoever decides.
+    Does not raise if MLflow is unavailable. The caller decides whether the last result is recent
+    enough.
     """
-    return all(_confirm(each) for each in versions)
+    return all(_confirm(version) for version in versions)
 
 
 def _confirm(version: ModelVersion) -> bool:
-    known = version.confirmed_at
-    if known is not None and known > timezone.now() - FRESH:
+    confirmed_at = version.confirmed_at
+    if confirmed_at is not None and confirmed_at > timezone.now() - FRESH:
         return True
     claimed = claim_look(version.pk)
     if claimed is None:
@@ -55,18 +56,18 @@ def _look(client: ModelRegistry, version: ModelVersion) -> str:
 
 
 def _other_files(client: ModelRegistry, version: ModelVersion, name: str) -> str:
-    """Read the files once more: a source can be written over or deleted, and MLflow does not notice."""
+    """Recompute the file digest, because MLflow does not notice overwritten or deleted files."""
     if version.digest_basis != DigestBasis.FILES or version.artifact_version is None:
         return ""
-    stored = StoredVersion(
+    location = StoredVersion(
         name, version.number, version.download_uri, version.run_id, version.mlflow_model_id
     )
     try:
-        read = read_files(client, stored, tell=_renewing(version))
+        scan = read_files(client, location, tell=_renewing(version))
     except RegistryError as error:  # MLflow knows the version, but its artifact store fails
         return f"{UNREADABLE_FILES} {version}. {error.sentence}"
-    if (files := read.files) is None:
-        return f"{UNREADABLE_FILES} {version}. {read.sentence}"
+    if (files := scan.files) is None:
+        return f"{UNREADABLE_FILES} {version}. {scan.sentence}"
     if digest_of_files(files) == version.artifact_version.digest:
         return ""
     return (

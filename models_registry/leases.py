@@ -1,4 +1,4 @@
-"""One worker at a time reads a registry, and what an earlier one saw is not written over what it sees."""
+"""The sync lease, which stops a stale worker from overwriting newer data."""
 
 from datetime import timedelta
 
@@ -14,9 +14,9 @@ def sync_lease(sync: Sync) -> Lease[Sync]:
 
 
 def leased_sync(registry: Registry, holder: str) -> Sync:
-    """Return the registry's sync, locked until the transaction ends, if this worker holds its lease.
+    """Lock and return the registry's sync row for the lease holder.
 
     Raises:
-        LeaseLost: another worker does.
+        LeaseLost: Another worker has the lease.
     """
     return sync_lease(Sync(pk=registry.pk, lease_holder=holder)).lock()

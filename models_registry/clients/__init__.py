@@ -1,1 +1,1 @@
-"""The port to a model registry, and its adapter for MLflow."""
+"""The model registry client interface and its MLflow implementation."""

@@ -1,10 +1,10 @@
-"""The files of a model version, wherever they lie: the tracking server lists and reads them for us.
+"""List and read a model version's files through the tracking server.
 
-MLflow 3.17 has no call that lists the files of a version. It lists what it keeps itself
-(``mlflow-artifacts:``), and with its own access to any other store those of a logged model and those of a
-run. Each file of a version it hands out to whoever may read the model. In mlflow/server/handlers.py these are
-``_list_artifacts_mlflow_artifacts``, ``_list_logged_model_artifacts``, ``list_artifacts_impl`` and
-``get_model_version_artifact_handler``.
+MLflow 3.17 has no endpoint that lists a version's files. It can list the artifacts it hosts
+(``mlflow-artifacts:``) and, in other stores, those of a logged model or a run. It serves each file
+of a version to any account that can read the model. See ``_list_artifacts_mlflow_artifacts``,
+``_list_logged_model_artifacts``, ``list_artifacts_impl`` and ``get_model_version_artifact_handler``
+in mlflow/server/handlers.py.
 """
 
 from collections.abc import Callable, Iterator
@@ -31,44 +31,46 @@ _KEPT_SCHEME: Final = "mlflow-artifacts"
 
 Row = dict[str, Any]
 ListFolder = Callable[[str], list[Row]]
-"""Takes a folder of the version, empty for the highest; each row's path begins there too."""
+"""Lists a folder of the version (empty for the root). Returned paths are relative to the root."""
 
 
 def is_kept(uri: str) -> bool:
-    """Return whether MLflow itself keeps the files there, so that it surely can read them."""
+    """Return whether MLflow hosts the files itself, which guarantees that it can read them."""
     return urlsplit(uri).scheme == _KEPT_SCHEME
 
 
 def files_of(transport: Transport, version: StoredVersion) -> list[FileSeen]:
-    """Return the files of a version in the order of their paths.
+    """Return a version's files, sorted by path.
 
     Raises:
-        RegistryRefused: MLflow lists none of them to this account, or there are too many or too deep ones.
-        RegistryErred: it cannot reach the store.
+        RegistryRejected: The account cannot list the files, or they exceed the count or depth
+            limit.
+        RegistryServerError: MLflow cannot reach the artifact store.
     """
-    refusals: list[NotShown | RegistryErred] = []
+    errors: list[NotShown | RegistryErred] = []
     for open_listing in _listings(version):
         try:
             return _walk(open_listing(transport, version))
         except _Elsewhere:
             continue
-        except (NotShown, RegistryErred) as refusal:
-            refusals.append(refusal)
-    if refusals:
-        raise refusals[0]
+        except (NotShown, RegistryErred) as error:
+            errors.append(error)
+    if errors:
+        raise errors[0]
     raise RegistryRefused(
-        "MLflow lists the files of a run and of a logged model only, and the version's are with neither."
+        "MLflow can only list the files of a run or a logged model, and this version's files "
+        "belong to neither."
     )
 
 
 def read_file(transport: Transport, version: StoredVersion, path: str) -> Iterator[bytes]:
     """Yield the bytes of one file."""
-    asked = {"name": version.model, "version": str(version.number), "path": path}
-    yield from transport.stream(_FILE, asked)
+    params = {"name": version.model, "version": str(version.number), "path": path}
+    yield from transport.stream(_FILE, params)
 
 
 class _Elsewhere(Exception):
-    """The files do not lie below the place that is listed."""
+    """The version's files are not under the listed artifact root."""
 
 
 def _listings(
@@ -106,69 +108,71 @@ def _of_run(transport: Transport, version: StoredVersion) -> ListFolder:
 
 @dataclass(frozen=True)
 class _Place:
-    """What a run or a logged model keeps, by paths below its root."""
+    """The artifact listing endpoint of a run or logged model."""
 
     transport: Transport
     call: str
     asked: dict[str, str]
     folder: str
-    """The parameter that names a folder."""
+    """Name of the query parameter that selects a folder."""
 
     def answer(self, path: str) -> Row:
-        """Return MLflow's document about a folder."""
-        asked = {**self.asked, **({self.folder: path} if path else {})}
-        raw = self.transport.get(f"{_API}/{self.call}", asked)
+        """Return MLflow's listing of a folder."""
+        params = {**self.asked, **({self.folder: path} if path else {})}
+        raw = self.transport.get(f"{_API}/{self.call}", params)
         if raw is None:
             raise _Elsewhere
         return document_of(raw, self.call)
 
 
-def _below(place: _Place, uri: str) -> ListFolder:
-    """List a version's part of a place.
+def _below(artifact_root: _Place, uri: str) -> ListFolder:
+    """Return a function that lists the version's files under an artifact root.
 
     Raises:
-        _Elsewhere: it has none there.
+        _OutsideRoot: The version's URI is not under the root.
     """
-    root = text(place.answer("").get("root_uri")).rstrip("/")
+    root = text(artifact_root.answer("").get("root_uri")).rstrip("/")
     if not root or not f"{uri}/".startswith(f"{root}/"):
         raise _Elsewhere
     prefix = uri.removeprefix(root).strip("/")
 
     def list_folder(folder: str) -> list[Row]:
-        rows = listed(place.answer(_joined(prefix, folder)), "files")
+        rows = listed(artifact_root.answer(_joined(prefix, folder)), "files")
         return [{**row, "path": _inside(text(row.get("path")), prefix)} for row in rows]
 
     return list_folder
 
 
 def _walk(list_folder: ListFolder) -> list[FileSeen]:
-    found: list[FileSeen] = []
-    folders, seen = [("", 0)], 0
+    files: list[FileSeen] = []
+    folders, entry_count = [("", 0)], 0
     while folders:
         folder, depth = folders.pop()
         for row in list_folder(folder):
             path = row["path"]
             _refuse_path(path, folder)
-            seen += 1
+            entry_count += 1
             if row.get("is_dir"):
                 folders.append((path, depth + 1))
             else:
-                found.append(FileSeen(path, whole(row.get("file_size"))))
-        if seen > MOST_FILES or depth > DEEPEST:
+                files.append(FileSeen(path, whole(row.get("file_size"))))
+        if entry_count > MOST_FILES or depth > DEEPEST:
             raise RegistryRefused(
-                f"The model has more than {MOST_FILES} files and folders, or {DEEPEST} levels of them."
+                f"The model exceeds the limit of {MOST_FILES} files and folders or {DEEPEST} folder levels."
             )
-    return sorted(found, key=lambda file: file.path)
+    return sorted(files, key=lambda file: file.path)
 
 
 def _refuse_path(path: str, folder: str) -> None:
-    """Let only what lies in the folder pass, so that no listing leads elsewhere or in a circle."""
+    """Reject paths outside the folder, to prevent traversal and cycles."""
     if ".." in path.split("/") or not path or not path.startswith(f"{folder}/" if folder else ""):
-        raise RegistryRefused(f"MLflow lists a file with the path {path!r}, which is none.")
+        raise RegistryRefused(
+            f"MLflow returned an invalid artifact path {path!r}. Paths must be inside the model directory."
+        )
 
 
 def _inside(path: str, prefix: str) -> str:
-    """Return the path below a prefix; empty, which is none, where it does not begin with it."""
+    """Return the path relative to the prefix, or an empty (invalid) path if it is outside."""
     if not prefix:
         return path
     return path.removeprefix(f"{prefix}/") if path.startswith(f"{prefix}/") else ""

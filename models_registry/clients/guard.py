@@ -1,7 +1,7 @@
-"""Connections of the ``requests`` library that lead only where Gatehouse may call.
+"""SSRF protection for ``requests`` sessions.
 
-A name is resolved once, by us, and the connection is made to the address that was checked; a second
-look-up could answer something else. Proxies of the environment and ``.netrc`` are not used.
+Each host name is resolved once and the connection uses the checked address, which prevents DNS
+rebinding. Proxy environment variables and ``.netrc`` are ignored.
 """
 
 from typing import Any, Final
@@ -15,11 +15,11 @@ from urllib3.util.connection import create_connection
 from audit.outgoing import resolve
 
 CONNECTIONS: Final = 8
-"""Kept open per process and registry."""
+"""Connection pool size per process and registry."""
 
 
 class _Guarded(HTTPConnection):
-    """Connects to the address that was checked; the name stays in the request and in TLS."""
+    """Connects to the checked address while keeping the host name for the request and TLS."""
 
     def _new_conn(self) -> Any:
         address = resolve(self.host, self.port)[0]
@@ -28,7 +28,7 @@ class _Guarded(HTTPConnection):
 
 
 class _GuardedTLS(HTTPSConnection):
-    """The same with TLS on top; the certificate is checked against the name."""
+    """The HTTPS variant. The certificate is verified against the host name."""
 
     _new_conn = _Guarded._new_conn  # noqa: SLF001 -- the same for both
 
@@ -42,16 +42,16 @@ class _PoolTLS(HTTPSConnectionPool):
 
 
 class GuardedAdapter(HTTPAdapter):
-    """An adapter whose connections are guarded."""
+    """A transport adapter that connects only to allowed addresses."""
 
     def init_poolmanager(self, *args: Any, **options: Any) -> None:
-        """Make the pools from our connections."""
+        """Use the guarded connection pools."""
         super().init_poolmanager(*args, **options)
         self.poolmanager.pool_classes_by_scheme = {"http": _Pool, "https": _PoolTLS}
 
 
 def guard(session: requests.Session) -> requests.Session:
-    """Let the session go out guarded only."""
+    """Restrict the session to guarded connections."""
     session.trust_env = False
     session.adapters.clear()
     for scheme in ("https://", "http://"):

@@ -1,6 +1,7 @@
-"""MLflow's JSON as plain data. It leaves out what is empty, writes NaN as text, and versions as text.
+"""Parse MLflow's JSON responses into plain data.
 
-Nothing here trusts the answer: what has another type than it should is left out or refused.
+MLflow omits empty values and encodes NaN and version numbers as strings. Responses are untrusted:
+values of the wrong type are dropped or rejected.
 """
 
 import hashlib
@@ -16,11 +17,11 @@ import orjson
 from models_registry.clients.port import ModelSeen, RegistryUnavailable, RunSeen, VersionSeen
 
 INFINITE: Final = 1.7976931348623157e308
-"""What MLflow's SQL store makes of infinity (mlflow/store/tracking/sqlalchemy_store.py)."""
+"""The value that MLflow's SQL store uses for infinity (mlflow/store/tracking/sqlalchemy_store.py)."""
 ZERO: Final = "0 or NaN"
 LONGEST_NAME: Final = 500
 LARGEST_NUMBER: Final = 2**31 - 1
-"""MLflow keeps versions as 32-bit integers, and so do we."""
+"""MLflow and Gatehouse both store version numbers as 32-bit integers."""
 _WEAK_DIGITS: Final = 16
 """MLflow's own dataset digests have 8 hexadecimal digits, over the first 10,000 rows."""
 _WEAK_MAKERS: Final = frozenset({"etag", "checksum", "md5-dos2unix"})
@@ -28,74 +29,80 @@ _LONGEST_SOURCE: Final = 2000
 _COMMIT: Final = re.compile(r"[0-9a-f]{40}|[0-9a-f]{64}")
 
 
-def document_of(raw: bytes, what: str) -> dict[str, Any]:
-    """Return an answer's JSON object.
+def document_of(raw: bytes, endpoint: str) -> dict[str, Any]:
+    """Parse a response body as a JSON object.
 
     Raises:
-        RegistryUnavailable: it is HTML, or something else that is no JSON object.
+        RegistryUnavailable: The body is not a JSON object.
     """
     try:
         document = orjson.loads(raw)
     except orjson.JSONDecodeError as error:
-        begins = raw[:60].decode("utf-8", "replace").strip()
+        prefix = raw[:60].decode("utf-8", "replace").strip()
         raise RegistryUnavailable(
-            f"MLflow's answer to {what} is not JSON; it begins with {begins!r}. Does the address lead "
-            "to the tracking server itself, or to a sign-in page before it?"
+            f"MLflow's response to {endpoint} is not JSON. It starts with {prefix!r}. Check that "
+            "the URL points to the tracking server and not to a sign-in page."
         ) from error
     if not isinstance(document, dict):
-        raise RegistryUnavailable(f"MLflow's answer to {what} is not a JSON object.")
+        raise RegistryUnavailable(f"MLflow's response to {endpoint} is not a JSON object.")
     return document
 
 
 def listed(document: Mapping[str, Any], key: str) -> list[dict[str, Any]]:
-    """Return a list of objects; MLflow leaves the key out when the list is empty."""
+    """Return the list of objects under a key. MLflow omits the key if the list is empty."""
     rows = document.get(key)
     return [row for row in rows if isinstance(row, dict)] if isinstance(rows, list) else []
 
 
 def is_plain(name: str) -> bool:
-    """Return whether an id can stand in an address or a filter as it is."""
+    """Return whether an ID can be used in a URL or filter without escaping."""
     return bool(name) and name.replace("-", "").replace("_", "").isalnum()
 
 
 def model_of(row: Mapping[str, Any]) -> ModelSeen:
-    """Return a registered model.
+    """Parse a registered model.
 
     Raises:
-        RegistryUnavailable: it has no name, or none that a model can have.
+        RegistryUnavailable: The name is missing or too long.
     """
     name = text(row.get("name"))
     if not 0 < len(name) <= LONGEST_NAME:
         raise RegistryUnavailable(
-            "MLflow listed a registered model whose name is empty or far too long."
+            "MLflow returned a registered model whose name is empty or too long."
         )
     aliases = {
-        text(each.get("alias")): number
-        for each in listed(row, "aliases")
-        if (number := whole(each.get("version"))) is not None
+        text(alias.get("alias")): number
+        for alias in listed(row, "aliases")
+        if (number := whole(alias.get("version"))) is not None
     }
-    seen = ModelSeen(
+    model = ModelSeen(
         name=name,
         created_at=moment(row.get("creation_timestamp")),
         description=text(row.get("description")),
         tags=pairs(row, "tags"),
         aliases=aliases,
     )
-    # Without the newest versions that MLflow encloses: they are compared by themselves.
-    said = [seen.name, row.get("creation_timestamp"), seen.description, seen.tags, seen.aliases]
-    return replace(seen, fingerprint=fingerprint(said))
+    # Exclude the embedded latest versions, which are compared separately.
+    fields = [
+        model.name,
+        row.get("creation_timestamp"),
+        model.description,
+        model.tags,
+        model.aliases,
+    ]
+    return replace(model, fingerprint=fingerprint(fields))
 
 
 def version_of(row: Mapping[str, Any]) -> VersionSeen:
-    """Return a model version.
+    """Parse a model version.
 
     Raises:
-        RegistryUnavailable: it has no name or no number.
+        RegistryUnavailable: The name or number is invalid.
     """
     name, number = text(row.get("name")), whole(row.get("version"))
     if not 0 < len(name) <= LONGEST_NAME or number is None or not 0 < number <= LARGEST_NUMBER:
-        raise RegistryUnavailable("MLflow listed a model version without a name or a number.")
-    seen = VersionSeen(
+        raise RegistryUnavailable("MLflow returned a model version without a valid name or number.")
+    version = VersionSeen(
         model=name,
         number=number,
         created_at=moment(row.get("creation_timestamp")),
@@ -109,17 +116,22 @@ def version_of(row: Mapping[str, Any]) -> VersionSeen:
         model_id=text(row.get("model_id")),
         registered_by=text(row.get("user_id")),
     )
-    # Aliases are left out: a list always says that there are none. So is when it was last changed, which
-    # moves without a change and stays when a tag is set.
-    said = [
-        *(number, row.get("creation_timestamp"), seen.status, seen.stage, seen.description),
-        *(seen.tags, seen.source, seen.run_id),
+    # Exclude aliases, which list responses always leave empty, and the update time, which can
+    # change without an edit and does not change when a tag is set.
+    fields = [
+        *(
+            number,
+            row.get("creation_timestamp"),
+            version.status,
+            version.stage,
+            version.description,
+        ),
+        *(version.tags, version.source, version.run_id),
     ]
-    return replace(seen, fingerprint=fingerprint(said))
+    return replace(version, fingerprint=fingerprint(fields))
 
 
 def run_of(row: Mapping[str, Any]) -> RunSeen:
-    """Return a run."""
     info, logged = _inner(row, "info"), _inner(row, "data")
     tags = pairs(logged, "tags")
     return RunSeen(
@@ -132,22 +144,24 @@ def run_of(row: Mapping[str, Any]) -> RunSeen:
         user=tags.get("mlflow.user") or text(info.get("user_id")),
         tags=tags,
         parameters=pairs(logged, "params"),
-        metrics=[metric_of(each) for each in listed(logged, "metrics")],
-        datasets=[dataset_of(each) for each in listed(_inner(row, "inputs"), "dataset_inputs")],
+        metrics=[metric_of(metric) for metric in listed(logged, "metrics")],
+        datasets=[
+            dataset_of(dataset) for dataset in listed(_inner(row, "inputs"), "dataset_inputs")
+        ],
     )
 
 
 def metric_of(row: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a metric; what is no finite number has no value, and says what MLflow said."""
-    value, said = number_of(row.get("value"))
+    """Parse a metric. A non-finite value becomes None, with the original in ``said``."""
+    value, raw_value = number_of(row.get("value"))
     metric: dict[str, Any] = {
         "key": text(row.get("key")),
         "value": value,
         "step": whole(row.get("step")) or 0,
         "at": whole(row.get("timestamp")) or 0,
     }
-    if said:
-        metric["said"] = said
+    if raw_value:
+        metric["said"] = raw_value
     for name in ("dataset_name", "dataset_digest"):
         if row.get(name):
             metric[name.replace("_name", "")] = text(row[name])
@@ -155,22 +169,22 @@ def metric_of(row: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def logged_metrics_of(row: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """Return the metrics of a logged model, each with the run that measured it.
+    """Parse a logged model's metrics, each with the ID of the run that logged it.
 
-    MLflow keeps NaN of a logged model as 0 (mlflow/store/tracking/sqlalchemy_store.py), so that a 0 says
-    nothing here.
+    MLflow stores a logged model's NaN as 0 (mlflow/store/tracking/sqlalchemy_store.py), so 0 is
+    treated as unknown.
     """
-    found = []
-    for each in listed(_inner(row, "data"), "metrics"):
-        metric = metric_of(each) | {"run": text(each.get("run_id"))}
+    metrics = []
+    for raw_metric in listed(_inner(row, "data"), "metrics"):
+        metric = metric_of(raw_metric) | {"run": text(raw_metric.get("run_id"))}
         if metric["value"] == 0:
             metric |= {"value": None, "said": ZERO}
-        found.append(metric)
-    return found
+        metrics.append(metric)
+    return metrics
 
 
 def number_of(value: object) -> tuple[float | None, str]:
-    """Return a metric's value, and what it is instead if it is no finite number."""
+    """Return a finite value and an empty string, or None and a description of the value."""
     if isinstance(value, bool) or not isinstance(value, int | float | str):
         return None, "nothing"
     try:
@@ -185,14 +199,14 @@ def number_of(value: object) -> tuple[float | None, str]:
 
 
 def dataset_of(row: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a dataset that went into a run, with how much its digest proves.
+    """Parse an input dataset of a run and rate the strength of its digest.
 
-    MLflow's own digest is over the first rows, whatever the data comes from. Where the source names a
-    state of the data itself, that is the digest, and MLflow's is kept beside it.
+    MLflow's digest covers only the first rows. If the source identifies a revision of the data,
+    that revision is the digest and MLflow's digest is kept in ``said``.
     """
     dataset = _inner(row, "dataset")
-    said, source = text(dataset.get("digest")), text(dataset.get("source"))
-    digest = _state_in(text(dataset.get("source_type")), source) or said
+    mlflow_digest, source = text(dataset.get("digest")), text(dataset.get("source"))
+    digest = _state_in(text(dataset.get("source_type")), source) or mlflow_digest
     return {
         "name": text(dataset.get("name")),
         "digest": digest,
@@ -201,7 +215,7 @@ def dataset_of(row: Mapping[str, Any]) -> dict[str, Any]:
         "source": source[:_LONGEST_SOURCE],
         "context": pairs(row, "tags").get("mlflow.data.context", ""),
         "columns": columns_of(dataset.get("schema")),
-        **({"said": said} if said != digest else {}),
+        **({"said": mlflow_digest} if mlflow_digest != digest else {}),
     }
 
 
@@ -209,21 +223,21 @@ def strength_of(digest: str) -> str:
     """Return ``strong``, ``weak`` or ``none``: whether a dataset's digest identifies its content."""
     if not digest:
         return "none"
-    made_by, _, value = digest.rpartition(":")
-    if made_by in _WEAK_MAKERS:
+    algorithm, _, value = digest.rpartition(":")
+    if algorithm in _WEAK_MAKERS:
         return "weak"
-    if made_by == "delta":
+    if algorithm == "delta":
         return "strong"
     bare = value.removesuffix(".dir")
-    is_hexadecimal = all(each in "0123456789abcdefABCDEF" for each in bare)
+    is_hexadecimal = all(char in "0123456789abcdefABCDEF" for char in bare)
     return "strong" if is_hexadecimal and len(bare) > _WEAK_DIGITS else "weak"
 
 
 def _state_in(source_type: str, source: str) -> str:
-    """Return the state that a source of MLflow names, as a digest; empty where it names none.
+    """Return the revision of a dataset source as a digest, or an empty string.
 
-    A version of a Delta table only with the table's id: a table that is made again begins at version 0.
-    A revision of Hugging Face only as a commit: a branch moves.
+    A Delta version needs the table ID, because a recreated table restarts at version 0. A Hugging
+    Face revision must be a commit, because branches move.
     """
     try:
         document = orjson.loads(source)
@@ -243,30 +257,30 @@ def _state_in(source_type: str, source: str) -> str:
 
 
 def columns_of(schema: object) -> list[list[str]]:
-    """Return name and type of each column of a dataset's schema, if MLflow says."""
+    """Return the name and type of each column in a dataset schema."""
     try:
         document = orjson.loads(schema) if isinstance(schema, str) else {}
     except orjson.JSONDecodeError:
         return []
     columns = listed(document, "mlflow_colspec") if isinstance(document, dict) else []
-    return [[text(each.get("name")), text(each.get("type"))] for each in columns[:1000]]
+    return [[text(column.get("name")), text(column.get("type"))] for column in columns[:1000]]
 
 
 def pairs(row: Mapping[str, Any], key: str) -> dict[str, str]:
-    """Return a list of ``{"key", "value"}`` as a mapping."""
-    return {text(each.get("key")): text(each.get("value")) for each in listed(row, key)}
+    """Convert a list of ``{"key", "value"}`` objects to a dict."""
+    return {text(pair.get("key")): text(pair.get("value")) for pair in listed(row, key)}
 
 
 def text(value: object) -> str:
-    """Return text that PostgreSQL can keep; anything else in its JSON form, nothing as empty text."""
+    """Convert a value to a string that PostgreSQL can store. None becomes empty, other types JSON."""
     if value is None:
         return ""
-    said = value if isinstance(value, str) else orjson.dumps(value).decode()
-    return said.replace("\x00", "�")
+    string = value if isinstance(value, str) else orjson.dumps(value).decode()
+    return string.replace("\x00", "�")
 
 
 def whole(value: object) -> int | None:
-    """Return a whole number that MLflow writes as a number or as text."""
+    """Parse an integer that MLflow encodes as a number or string."""
     if isinstance(value, bool):
         return None
     try:
@@ -277,7 +291,7 @@ def whole(value: object) -> int | None:
 
 
 def moment(value: object) -> datetime | None:
-    """Return a time given in milliseconds of the epoch."""
+    """Parse a Unix timestamp in milliseconds."""
     milliseconds = whole(value)
     if not milliseconds:
         return None

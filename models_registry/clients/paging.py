@@ -1,8 +1,8 @@
-"""The pages of MLflow's lists, in their order: one after the other, or several asked for at once.
+"""Fetch MLflow list pages in order, sequentially or concurrently.
 
-A page takes MLflow seconds of processor time, and its server has four workers unless told otherwise. Its
-page tokens say nothing but how many rows come before, so the next pages can be asked for while the first
-is on its way. A server that gives other tokens is followed from page to page.
+A page costs MLflow seconds of CPU time, and its server has four workers by default. Page tokens
+encode only an offset, so later pages can be prefetched. If a server returns other tokens, pages are
+fetched sequentially.
 """
 
 import base64
@@ -15,17 +15,16 @@ from typing import Any, Final
 from models_registry.clients.port import RegistryUnavailable
 
 AT_ONCE: Final = 4
-"""Requests under way at most."""
 
 
 @dataclass(frozen=True)
 class Answer:
-    """One page.
+    """One page of a list response.
 
     Attributes:
-        document: what MLflow said.
-        digest: of the answer's bytes.
-        token: of the next page; empty after the last one.
+        document: The parsed body.
+        digest: Digest of the raw body.
+        token: The next page's token. Empty on the last page.
     """
 
     document: dict[str, Any]
@@ -34,64 +33,65 @@ class Answer:
 
 
 Ask = Callable[[str], Answer]
-"""Takes a page token, empty for the first page."""
+"""Fetches the page for a token. The first page has an empty token."""
 
 
 def token_of(offset: int) -> str:
-    """Return MLflow's token of the page with so many rows before it (``SearchUtils.create_page_token``)."""
+    """Return MLflow's page token for an offset (``SearchUtils.create_page_token``)."""
     if not offset:
         return ""
     return base64.b64encode(json.dumps({"offset": offset}).encode()).decode()
 
 
 def one_by_one(ask: Ask, token: str = "") -> Iterator[Answer]:
-    """Yield the pages from a token on.
+    """Yield pages sequentially, starting at ``token``.
 
     Raises:
-        RegistryUnavailable: a page names a next one that was there already.
+        RegistryUnavailable: A page token repeats.
     """
-    seen = {token}
+    seen_tokens = {token}
     while True:
-        answer = ask(token)
-        yield answer
-        token = answer.token
+        page = ask(token)
+        yield page
+        token = page.token
         if not token:
             return
-        if token in seen:
-            raise RegistryUnavailable("MLflow's pages run in a circle: a page token came twice.")
-        seen.add(token)
+        if token in seen_tokens:
+            raise RegistryUnavailable(
+                "MLflow pagination does not terminate: a page token was repeated."
+            )
+        seen_tokens.add(token)
 
 
 def several_at_once(ask: Ask, *, size: int, about: int = 0) -> Iterator[Answer]:
-    """Yield all pages; those to come are under way while one is looked at.
+    """Yield all pages in order while prefetching the next ones.
 
     Args:
-        ask: called in threads.
-        size: rows of a page.
-        about: how many rows there probably are, so that nobody asks for pages beyond the end; 0 if
-            nobody knows.
+        ask: Fetches a page. Called from threads.
+        size: Rows per page.
+        about: Expected number of rows, to avoid prefetching past the end. 0 if unknown.
 
     Raises:
-        RegistryUnavailable: a page names a next one that was there already.
+        RegistryUnavailable: A page token repeats.
     """
-    under_way: dict[int, Future[Answer]] = {}
+    pending: dict[int, Future[Answer]] = {}
     offset, end = 0, max(about, size)
     with ThreadPoolExecutor(AT_ONCE, thread_name_prefix="mlflow-pages") as pool:
         try:
             while True:
-                # One more than are under way, for the thread that is done first.
+                # Queue one extra page for the first thread that finishes.
                 for start in range(offset, min(end, offset + (AT_ONCE + 1) * size), size):
-                    if start not in under_way:
-                        under_way[start] = pool.submit(ask, token_of(start))
-                answer = under_way.pop(offset).result()
-                yield answer
+                    if start not in pending:
+                        pending[start] = pool.submit(ask, token_of(start))
+                page = pending.pop(offset).result()
+                yield page
                 offset += size
-                if answer.token != token_of(offset):
+                if page.token != token_of(offset):
                     break
-                if offset >= end:  # there are more than was thought
+                if offset >= end:  # more rows than expected
                     end = offset + AT_ONCE * size
         finally:
-            for each in under_way.values():
-                each.cancel()
-    if answer.token:
-        yield from one_by_one(ask, answer.token)
+            for future in pending.values():
+                future.cancel()
+    if page.token:
+        yield from one_by_one(ask, page.token)

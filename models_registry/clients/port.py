@@ -1,4 +1,4 @@
-"""What the portal asks a model registry, and what it gets: plain data, no SDK types."""
+"""The model registry client interface, with its errors and SDK-independent data types."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
@@ -7,7 +7,7 @@ from typing import Any, Protocol
 
 
 class RegistryError(Exception):
-    """The registry was of no use; ``sentence`` says why, for people."""
+    """A registry call failed. ``sentence`` is the user-facing message."""
 
     def __init__(self, sentence: str) -> None:
         super().__init__(sentence)
@@ -15,24 +15,24 @@ class RegistryError(Exception):
 
 
 class RegistryUnavailable(RegistryError):
-    """No answer, or none that makes sense. Trying again may help."""
+    """The registry did not respond or sent an invalid response. A retry may succeed."""
 
 
 class RegistryErred(RegistryUnavailable):
-    """It answered that it failed itself."""
+    """The registry reported an internal error."""
 
 
 class RegistryRefused(RegistryError):
-    """A definite no: wrong credentials, a forbidden address, a call that it does not know."""
+    """A permanent failure, such as wrong credentials, a blocked address or an unsupported endpoint."""
 
 
 class NotShown(RegistryRefused):
-    """A no about one thing: it is not there, or the account may not see it. MLflow does not say which."""
+    """An object is missing or hidden from the account. MLflow does not distinguish the two."""
 
 
 @dataclass(frozen=True)
 class ModelSeen:
-    """A registered model, as the registry shows it now."""
+    """The current state of a model in the registry."""
 
     name: str
     created_at: datetime | None = None
@@ -40,12 +40,12 @@ class ModelSeen:
     tags: dict[str, str] = field(default_factory=dict)
     aliases: dict[str, int] = field(default_factory=dict)
     fingerprint: str = ""
-    """Digest of everything that the registry says of it."""
+    """Digest of the model's fields, for change detection."""
 
 
 @dataclass(frozen=True)
 class VersionSeen:
-    """A model version, as the registry shows it now."""
+    """The current state of a model version in the registry."""
 
     model: str
     number: int
@@ -76,18 +76,18 @@ class RunSeen:
     tags: dict[str, str] = field(default_factory=dict)
     parameters: dict[str, str] = field(default_factory=dict)
     metrics: list[dict[str, Any]] = field(default_factory=list)
-    """In the form of ``ModelVersion.metrics``."""
+    """Same format as ``ModelVersion.metrics``."""
     datasets: list[dict[str, Any]] = field(default_factory=list)
-    """In the form of ``ModelVersion.datasets``."""
+    """Same format as ``ModelVersion.datasets``."""
 
 
 @dataclass(frozen=True)
 class StoredVersion:
-    """A model version whose files are wanted.
+    """Locates a model version's files.
 
     Attributes:
-        uri: where they lie.
-        run_id, model_id: with whom the registry keeps them; empty where it names none.
+        uri: The download URI.
+        run_id, model_id: The run and logged model that own the files. Empty if unknown.
     """
 
     model: str
@@ -99,77 +99,79 @@ class StoredVersion:
 
 @dataclass(frozen=True)
 class FileSeen:
-    """A file of a model: its path below the model, and its size in bytes if the registry says."""
+    """A model file, with its relative path and its size in bytes if known."""
 
     path: str
     size: int | None = None
 
 
 class ModelRegistry(Protocol):
-    """The few calls that the portal needs. Every one of them waits for the network: no transaction around it.
+    """A model registry client.
 
-    Every call may raise RegistryUnavailable and RegistryRefused.
+    Every method makes network calls, so do not call one inside a transaction. Every method may
+    raise ``RegistryUnavailable`` or ``RegistryRejected``.
     """
 
     def model_pages(self) -> Iterator[Sequence[ModelSeen]]:
-        """Yield all registered models in the registry's order of names, aliases included."""
+        """Yield all registered models with their aliases, ordered by name."""
 
     def model(self, name: str) -> ModelSeen | None:
-        """Return one registered model; None when the registry says that there is none.
+        """Return a registered model, or None if it does not exist.
 
         Raises:
-            NotShown: it does not say whether there is one.
+            NotVisible: The registry does not reveal whether the model exists.
         """
 
     def version_pages(self, about: int = 0) -> Iterator["VersionPage"]:
-        """Yield all versions in the order of names and numbers; ``about``: how many there probably are."""
+        """Yield all versions, ordered by name and number. ``about`` is the expected count."""
 
     def versions_of(self, name: str) -> list[VersionSeen]:
         """Return all versions of one model."""
 
     def version(self, name: str, number: int) -> VersionSeen | None:
-        """Return one version; None when the registry says that there is none.
+        """Return a version, or None if it does not exist.
 
         Raises:
-            NotShown: it does not say whether there is one.
+            NotVisible: The registry does not reveal whether the version exists.
         """
 
     def runs(self, ids: Sequence[str]) -> dict[str, RunSeen]:
-        """Return those of the runs that it shows, by id."""
+        """Return the visible runs by ID."""
 
     def logged_metrics(self, model_id: str) -> list[dict[str, Any]]:
-        """Return what runs measured of a logged model, in the form of ``ModelVersion.metrics`` with ``run``.
+        """Return every metric value that any run logged for a logged model.
 
-        Every value of every run, its own among them; nothing when there is no such model.
+        The format is that of ``ModelVersion.metrics``, with ``run``. Empty if the model does not
+        exist.
         """
 
     def download_uri(self, name: str, number: int) -> str:
-        """Return where the files of a version lie."""
+        """Return the URI of a version's files."""
 
     def keeps(self, uri: str) -> bool:
-        """Return whether the registry itself keeps the files there, so that it surely can read them."""
+        """Return whether the registry hosts the files itself, which guarantees that it can read them."""
 
     def files(self, version: StoredVersion) -> list[FileSeen]:
-        """Return the files of a version, whatever store they are in."""
+        """List a version's files in any artifact store."""
 
     def read(self, version: StoredVersion, path: str) -> Iterator[bytes]:
-        """Yield the bytes of one of them."""
+        """Stream the content of a file."""
 
     def set_alias(self, name: str, alias: str, number: int) -> None:
         """Point the alias at the version."""
 
 
 class VersionPage(Protocol):
-    """One page of versions, parsed only when somebody wants to know."""
+    """A lazily parsed page of versions."""
 
     @property
     def digest(self) -> str:
-        """Digest of the answer's bytes: the same bytes say the same."""
+        """Digest of the raw response, used to skip unchanged pages."""
 
     @property
     def versions(self) -> Sequence[VersionSeen]:
-        """What it holds."""
+        """The parsed versions on this page."""
 
     @property
     def keys(self) -> Sequence[tuple[str, int]]:
-        """Model and number of each."""
+        """The model name and number of each version."""

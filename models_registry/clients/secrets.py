@@ -24,10 +24,10 @@ def trigger_ref(trigger: RetrainingTrigger) -> SecretRef:
 
 
 def load_registry_secret(registry: Registry, field: str) -> str:
-    """Return the value of the secret that a field names; empty if it names none.
+    """Return the value of the secret named in a field, or an empty string if the field is blank.
 
     Raises:
-        RegistryRefused: the secret is missing, or not bound to this project and host.
+        RegistryRejected: The secret is missing or not bound to this project and host.
     """
     ref = registry_refs(registry)[field]
     try:

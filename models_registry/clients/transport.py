@@ -1,8 +1,8 @@
-"""HTTP to a tracking server through MLflow's own client (``mlflow-skinny``). Imported in workers only.
+"""HTTP transport to a tracking server, built on ``mlflow-skinny``. Only workers import it.
 
-Of the client this uses the part that speaks HTTP: credentials, headers, its pool of connections. Answers
-are read as plain JSON, bounded in size and time; MLflow's way through protocol buffers to objects takes
-longer than its server.
+Uses only the SDK's HTTP layer: credentials, headers and connection pool. Responses are read as
+plain JSON with size and time limits, because the SDK's protobuf conversion is slower than the
+server.
 """
 
 import os
@@ -35,9 +35,9 @@ from models_registry.clients.port import (
 CONNECT_SECONDS: Final = 5.0
 READ_SECONDS: Final = 60.0
 FILE_SECONDS: Final = 240.0
-"""Until the first byte of a file: less than a worker's lease of the version (MODELS_LEASE_SECONDS)."""
+"""Timeout for a file's first byte. Must be shorter than the version lease (MODELS_LEASE_SECONDS)."""
 WHOLE_SECONDS: Final = 180.0
-"""A page of 10,000 versions takes a tracking server a few seconds; on a busy one longer."""
+"""Timeout for a whole response. A page of 10,000 versions takes seconds, or longer under load."""
 LARGEST_ANSWER: Final = 256 * 1024 * 1024
 _CHUNK: Final = 1024 * 1024
 _SHOWN: Final = 200
@@ -47,7 +47,7 @@ _AGAIN: Final = frozenset(
 _ABSENT: Final = "RESOURCE_DOES_NOT_EXIST"
 _CREDENTIALS: Final = frozenset({HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN})
 _OF_ONE_THING: Final = frozenset({HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND})
-# One of the sessions that MLflow's client keeps per process: the one for calls that it does not repeat.
+# Selects the SDK's per-process session that does not retry.
 _RETRIES: Final[dict[str, Any]] = {
     "max_retries": 0,
     "backoff_factor": 0,
@@ -63,12 +63,12 @@ _GUARDING: Final = threading.Lock()
 
 @dataclass(frozen=True)
 class Transport:
-    """Calls one tracking server.
+    """Sends requests to one tracking server.
 
     Attributes:
-        host: its address without a slash at the end.
-        user, password, token: credentials; all empty where none are needed.
-        authorities: a PEM file with who signs its certificate; empty: the system's.
+        host: The base URL, without a trailing slash.
+        user, password, token: Credentials. All empty if none are required.
+        authorities: Path of a PEM CA bundle. Empty to use the system's.
     """
 
     host: str
@@ -78,26 +78,26 @@ class Transport:
     authorities: str = ""
 
     def get(self, path: str, parameters: Mapping[str, Any]) -> bytes | None:
-        """Return the bytes of an answer; None when MLflow says that the thing does not exist."""
+        """Return the response body, or None if the resource does not exist."""
         return self._answer("GET", path, params=dict(parameters))
 
     def post(self, path: str, body: Mapping[str, Any]) -> bytes | None:
-        """The same for a call with a body."""
+        """Post JSON and return the response body, or None if the resource does not exist."""
         return self._answer("POST", path, json=dict(body))
 
     def stream(self, path: str, parameters: Mapping[str, Any]) -> Iterator[bytes]:
-        """Yield the bytes of a file. MLflow fetches it as a whole before it begins to answer.
+        """Stream a file. MLflow downloads the whole file before it starts to respond.
 
         Raises:
-            RegistryRefused: it does not exist, or may not be read.
-            RegistryUnavailable: no answer, or it breaks off.
+            RegistryRejected: The file is missing or access is denied.
+            RegistryUnavailable: The request timed out or was interrupted.
         """
         response = self._call("GET", path, FILE_SECONDS, params=dict(parameters))
         with response:
             if response.status_code != HTTPStatus.OK:
                 body = _whole(response, path)
                 if _judge(response.status_code, body, path) is None:
-                    raise NotShown("MLflow has no such file.")
+                    raise NotShown("The file does not exist in MLflow.")
             yield from _chunks(response, path)
 
     def _answer(self, method: str, path: str, **options: Any) -> bytes | None:
@@ -133,9 +133,9 @@ class Transport:
 
 
 def _guarded_session() -> None:
-    """Let the session that the client will take go out guarded only."""
+    """Apply SSRF protection to the session that the SDK will use."""
     session = request_utils._get_request_session(**_RETRIES)  # noqa: SLF001 -- no public way to it
-    with _GUARDING:  # several pages are asked for at once, and none goes out unguarded
+    with _GUARDING:  # pages are fetched concurrently, and every request must be guarded
         if session.trust_env:
             guard(session)
 
@@ -146,10 +146,12 @@ def _chunks(response: requests.Response, path: str) -> Iterator[bytes]:
         for chunk in response.iter_content(_CHUNK):
             yield chunk
             if time.monotonic() > deadline and len(chunk) < _CHUNK:
-                raise RegistryUnavailable(f"MLflow's answer to {path} trickles; it was given up.")
+                raise RegistryUnavailable(
+                    f"MLflow's response to {path} was too slow and was aborted."
+                )
     except requests.RequestException as error:
         raise RegistryUnavailable(
-            f"MLflow's answer to {path} broke off: {type(error).__name__}."
+            f"MLflow's response to {path} was interrupted: {type(error).__name__}."
         ) from error
 
 
@@ -161,24 +163,26 @@ def _whole(response: requests.Response, path: str) -> bytes:
         size += len(chunk)
         if size > LARGEST_ANSWER:
             raise RegistryUnavailable(
-                f"MLflow's answer to {path} has more than {LARGEST_ANSWER} bytes; it was given up."
+                f"MLflow's response to {path} exceeds the limit of {LARGEST_ANSWER} bytes."
             )
     return b"".join(parts)
 
 
 def _judge(status: int, body: bytes, path: str) -> bytes | None:
-    """Return the body of a good answer, None for a thing that does not exist."""
-    what = path.rpartition("/2.0/")[2].strip("/")
+    """Return the body of a successful response, or None if the resource does not exist."""
+    endpoint = path.rpartition("/2.0/")[2].strip("/")
     if status == HTTPStatus.OK:
         return body
-    if status == HTTPStatus.NOT_FOUND and _code(body, what) == _ABSENT:
+    if status == HTTPStatus.NOT_FOUND and _code(body, endpoint) == _ABSENT:
         return None
     if HTTPStatus.MULTIPLE_CHOICES <= status < HTTPStatus.BAD_REQUEST:
         raise RegistryRefused(
-            f"MLflow answered {what} with a redirect, which is not followed: name the tracking "
-            "server's own address."
+            f"MLflow redirected the request to {endpoint}, and redirects are not followed. Use "
+            "the tracking server's direct URL."
         )
-    raise _error_of(status)(f"MLflow answered {what} with {status}{_words(body, status)}")
+    raise _error_of(status)(
+        f"The MLflow request to {endpoint} returned HTTP {status}{_words(body, status)}"
+    )
 
 
 def _error_of(status: int) -> type[RegistryError]:
@@ -186,32 +190,32 @@ def _error_of(status: int) -> type[RegistryError]:
         return RegistryUnavailable
     if status >= HTTPStatus.INTERNAL_SERVER_ERROR:
         return RegistryErred
-    # Of a list this is a no to the whole; of a single thing, to that.
+    # For a list endpoint this rejects the whole request. Otherwise it applies to one object.
     return NotShown if status in _OF_ONE_THING else RegistryRefused
 
 
-def _code(body: bytes, what: str) -> str:
+def _code(body: bytes, endpoint: str) -> str:
     try:
-        return str(document_of(body, what).get("error_code", ""))
+        return str(document_of(body, endpoint).get("error_code", ""))
     except RegistryUnavailable:
         return ""
 
 
 def _words(body: bytes, status: int) -> str:
-    """Return what MLflow says: its errors are JSON, its refusals plain text. Not somebody else's page."""
+    """Extract MLflow's JSON or plain text error message, ignoring HTML pages."""
     try:
-        said = str(document_of(body, "").get("message", ""))
+        message = str(document_of(body, "").get("message", ""))
     except RegistryUnavailable:
         text = body.decode("utf-8", "replace").strip()
-        said = "" if text.startswith(("<", "{", "[")) else text
-    printable = "".join(each for each in said[:_SHOWN] if each.isprintable()).strip(" .")
+        message = "" if text.startswith(("<", "{", "[")) else text
+    printable = "".join(char for char in message[:_SHOWN] if char.isprintable()).strip(" .")
     if not printable and status in _CREDENTIALS:
-        printable = "the registry's credentials do not suffice"
+        printable = "the registry's credentials were rejected"
     return f": {printable}." if printable else "."
 
 
 def _of(error: MlflowException, host: str) -> RegistryUnavailable | RegistryRefused:
-    """Return what lies behind an error of the client: it wraps everything, our own refusal too."""
+    """Convert an SDK exception by its cause. The SDK wraps all errors, including the SSRF guard's."""
     cause: BaseException | None = error
     while cause is not None:
         if isinstance(cause, OutgoingRefused):
@@ -219,11 +223,11 @@ def _of(error: MlflowException, host: str) -> RegistryUnavailable | RegistryRefu
         if isinstance(cause, OutgoingUnavailable):
             return RegistryUnavailable(cause.sentence)
         if isinstance(cause, requests.Timeout):
-            return RegistryUnavailable(f"MLflow at {host} did not answer in time.")
+            return RegistryUnavailable(f"The request to MLflow at {host} timed out.")
         if isinstance(cause, requests.RequestException):
-            return RegistryUnavailable(f"MLflow at {host} did not answer: {_brief(cause)}.")
+            return RegistryUnavailable(f"Cannot reach MLflow at {host}: {_brief(cause)}.")
         cause = cause.__cause__ or cause.__context__
-    return RegistryUnavailable(f"MLflow at {host} did not answer: {type(error).__name__}.")
+    return RegistryUnavailable(f"Cannot reach MLflow at {host}: {type(error).__name__}.")
 
 
 def _brief(error: requests.RequestException) -> str:

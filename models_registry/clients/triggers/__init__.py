@@ -1,1 +1,1 @@
-"""The tools that begin a training, behind one port."""
+"""Clients for the tools that start training runs."""

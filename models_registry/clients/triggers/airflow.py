@@ -1,7 +1,7 @@
-"""Airflow: a DAG run under our own id. Airflow refuses a second one with 409, so repeating is harmless.
+"""Airflow trigger. Creates a DAG run named after the request, so retries are safe (409).
 
-``/api/v2`` is Airflow 3, which signs in with a token that it gives for ``user:password``; ``/api/v1`` is
-Airflow 2, which takes ``user:password`` itself. Any other secret is sent as a bearer token.
+``/api/v2`` is Airflow 3, which exchanges ``user:password`` for a token. ``/api/v1`` is Airflow 2,
+which uses basic authentication. Any other secret is sent as a bearer token.
 """
 
 from datetime import datetime
@@ -22,9 +22,12 @@ from models_registry.clients.triggers.port import (
 from models_registry.models import TriggerKind
 
 _PHASES: Final = {
-    "queued": (Phase.WAITING, "The run waits in Airflow; a paused DAG keeps it waiting."),
-    "running": (Phase.RUNNING, "The run goes on in Airflow."),
-    "success": (Phase.SUCCEEDED, "The run ended well in Airflow."),
+    "queued": (
+        Phase.WAITING,
+        "The run is queued in Airflow. It stays queued while the DAG is paused.",
+    ),
+    "running": (Phase.RUNNING, "The run is in progress in Airflow."),
+    "success": (Phase.SUCCEEDED, "The run succeeded in Airflow."),
     "failed": (Phase.FAILED, "The run failed in Airflow."),
 }
 
@@ -37,13 +40,13 @@ class AirflowTrigger:
     repeats = True
 
     def find(self, order: Order, since: datetime) -> Found:
-        """Ask for the run of our id; that there is none is certain."""
-        found = self._run(_tool(order), order)
-        return Found(None if found is None else _begun(order))
+        """Look up the run by the request ID. A missing run is conclusive."""
+        dag_run = self._run(_tool(order), order)
+        return Found(None if dag_run is None else _begun(order))
 
     def begin(self, order: Order) -> Begun:
-        """Make the run; that it exists already is as good."""
-        tool = _tool(order)
+        """Create the run. An existing run counts as success."""
+        client = _tool(order)
         body: dict[str, Any] = {
             "dag_run_id": order.own_id,
             "conf": {
@@ -53,26 +56,26 @@ class AirflowTrigger:
             },
         }
         if _is_three(order):
-            body["logical_date"] = None  # Airflow 3 asks for it, and takes "none"
-        tool.judge(tool.post_json(f"{order.address}/dagRuns", body), HTTPStatus.CONFLICT)
+            body["logical_date"] = None  # Airflow 3 requires the field but accepts null
+        client.judge(client.post_json(f"{order.address}/dagRuns", body), HTTPStatus.CONFLICT)
         return _begun(order)
 
-    def look(self, order: Order, begun: Begun) -> Seen:
+    def look(self, order: Order, run_ref: Begun) -> Seen:
         """Return the run's state."""
-        found = self._run(_tool(order), order)
-        if found is None:
-            return Seen(Phase.FAILED, "Airflow has the run no more: somebody deleted it.", begun)
-        phase, sentence = _PHASES.get(
-            str(found.get("state")), (Phase.RUNNING, "Airflow has the run.")
+        dag_run = self._run(_tool(order), order)
+        if dag_run is None:
+            return Seen(Phase.FAILED, "The run was deleted in Airflow.", run_ref)
+        phase, message = _PHASES.get(
+            str(dag_run.get("state")), (Phase.RUNNING, "The run exists in Airflow.")
         )
-        return Seen(phase, sentence, begun)
+        return Seen(phase, message, run_ref)
 
-    def _run(self, tool: Tool, order: Order) -> dict[str, Any] | None:
-        answer = tool.get(f"{order.address}/dagRuns/{quote(order.own_id)}")
-        if answer.status == HTTPStatus.NOT_FOUND:
-            tool.document(answer, HTTPStatus.NOT_FOUND)  # Airflow's own 404, not a proxy's page
+    def _run(self, client: Tool, order: Order) -> dict[str, Any] | None:
+        response = client.get(f"{order.address}/dagRuns/{quote(order.own_id)}")
+        if response.status == HTTPStatus.NOT_FOUND:
+            client.document(response, HTTPStatus.NOT_FOUND)  # Airflow's own 404, not a proxy's page
             return None
-        return tool.mapping(answer)
+        return client.mapping(response)
 
 
 def _tool(order: Order) -> Tool:
@@ -83,12 +86,12 @@ def _tool(order: Order) -> Tool:
         return Tool(name, {"authorization": basic(order.secret)})
     user, _, password = order.secret.partition(":")
     anonymous = Tool(name)
-    given = anonymous.post_json(
+    response = anonymous.post_json(
         f"{_root(order)}/auth/token", {"username": user, "password": password}
     )
-    token = anonymous.mapping(given).get("access_token")
+    token = anonymous.mapping(response).get("access_token")
     if not isinstance(token, str) or not token:
-        raise ToolSilent("Airflow gave no token for the secret's user and password.")
+        raise ToolSilent("Airflow did not return a token for the configured user and password.")
     return Tool(name, {"authorization": f"Bearer {token}"})
 
 

@@ -1,4 +1,4 @@
-"""Guarded HTTP to a tool, and its answers judged the same way for every tool."""
+"""SSRF-protected HTTP client that classifies the responses of training tools."""
 
 import base64
 from collections.abc import Mapping
@@ -19,7 +19,7 @@ from audit.outgoing import (
 from models_registry.clients.triggers.port import ToolAway, ToolRefused, ToolSilent
 
 LARGEST: Final = 4 * 1024 * 1024
-"""Bytes of an answer: fifty runs of a workflow have about half a megabyte."""
+"""Fifty workflow runs take about half a megabyte."""
 LONGEST_WORDS: Final = 300
 LONGEST_URL: Final = 500
 _SILENT: Final = frozenset({HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_EARLY})
@@ -32,18 +32,18 @@ _FORM: Final = {
 
 @dataclass(frozen=True)
 class Tool:
-    """One tool at the other end.
+    """An HTTP client for one training tool.
 
     Attributes:
-        name: for people.
-        headers: sent with every call, credentials among them.
+        name: The tool's display name.
+        headers: Headers for every request, including credentials.
     """
 
     name: str
     headers: Mapping[str, str] = field(default_factory=dict, repr=False)
 
     def get(self, url: str, **query: str) -> Answer:
-        """Read something; the status is not judged yet."""
+        """Send a GET request without checking the response status."""
         address = f"{url}?{urlencode(query)}" if query else url
         return self._call("GET", address, {"accept": "application/json"})
 
@@ -52,60 +52,57 @@ class Tool:
         return self._call("POST", url, _JSON, orjson.dumps(body))
 
     def post_form(self, url: str, fields: Mapping[str, str], **headers: str) -> Answer:
-        """Send a form; ``headers`` are further ones."""
+        """Post a form with optional extra headers."""
         return self._call("POST", url, {**_FORM, **headers}, urlencode(fields).encode())
 
     def send(self, url: str, body: bytes, headers: Mapping[str, str]) -> Answer:
-        """Send bytes as they are."""
+        """Post a raw body."""
         return self._call("POST", url, headers, body)
 
-    def document(self, answer: Answer, *fine: HTTPStatus) -> Any:
-        """Return the JSON of a good answer.
+    def document(self, response: Answer, *allowed: HTTPStatus) -> Any:
+        """Check the status and return the parsed JSON body.
 
         Raises:
-            ToolRefused, ToolAway, ToolSilent: as its status says; silent, when it is good but no JSON.
+            ToolRejected, ToolUnavailable: The status is an error.
+            ToolOutcomeUnknown: The status is a server error, or the body is not JSON.
         """
-        self.judge(answer, *fine)
+        self.judge(response, *allowed)
         try:
-            return orjson.loads(answer.content if answer.is_whole else b"")
+            return orjson.loads(response.content if response.is_whole else b"")
         except orjson.JSONDecodeError:
             raise ToolSilent(
-                f"{self.name} answered {answer.status} with {_kind_of(answer)} instead of JSON. Does "
-                "the address lead to its REST interface, past any sign-in page?"
+                f"{self.name} returned HTTP {response.status} with {_kind_of(response)} instead "
+                "of JSON. Check that the URL points to the REST API and not to a sign-in page."
             ) from None
 
-    def mapping(self, answer: Answer, *fine: HTTPStatus) -> dict[str, Any]:
-        """Return the same, when it must be an object."""
-        found = self.document(answer, *fine)
-        if isinstance(found, dict):
-            return found
-        raise ToolSilent(f"{self.name} answered with JSON of another form than it documents.")
+    def mapping(self, response: Answer, *allowed: HTTPStatus) -> dict[str, Any]:
+        """Check the status and return the body, which must be a JSON object."""
+        body = self.document(response, *allowed)
+        if isinstance(body, dict):
+            return body
+        raise ToolSilent(f"{self.name} returned JSON in an unexpected format.")
 
-    def judge(self, answer: Answer, *fine: HTTPStatus) -> None:
-        """Let a good status pass: one of ``fine``, or any 2xx.
-
-        Raises:
-            ToolRefused, ToolAway, ToolSilent: it is another.
-        """
-        status = answer.status
-        if status in fine or HTTPStatus.OK <= status < HTTPStatus.MULTIPLE_CHOICES:
+    def judge(self, response: Answer, *allowed: HTTPStatus) -> None:
+        """Raise a ``ToolError`` unless the status is 2xx or one of the allowed statuses."""
+        status = response.status
+        if status in allowed or HTTPStatus.OK <= status < HTTPStatus.MULTIPLE_CHOICES:
             return
-        said = f"{self.name} answered {status}{_words(answer)}"
+        message = f"{self.name} returned HTTP {status}{_words(response)}"
         if status == HTTPStatus.TOO_MANY_REQUESTS:
-            raise ToolAway(said, wait=answer.wait)
+            raise ToolAway(message, wait=response.wait)
         if status >= HTTPStatus.INTERNAL_SERVER_ERROR or status in _SILENT:
-            raise ToolSilent(said, wait=answer.wait)
+            raise ToolSilent(message, wait=response.wait)
         if HTTPStatus.MULTIPLE_CHOICES <= status < HTTPStatus.BAD_REQUEST:
             raise ToolRefused(
-                f"{self.name} answered {status}, a redirect, which is not followed: name the address "
-                "it leads to, or sign in by a token."
+                f"{self.name} returned a redirect (HTTP {status}), and redirects are not "
+                "followed. Use the final URL, or authenticate with a token."
             )
-        raise ToolRefused(said)
+        raise ToolRefused(message)
 
     def _call(self, method: str, url: str, headers: Mapping[str, str], body: bytes = b"") -> Answer:
-        sent = {"user-agent": "Gatehouse", **headers, **self.headers}
+        all_headers = {"user-agent": "Gatehouse", **headers, **self.headers}
         try:
-            return send(method, url, body, sent, largest=LARGEST)
+            return send(method, url, body, all_headers, largest=LARGEST)
         except OutgoingRefused as refusal:
             raise ToolRefused(refusal.sentence) from refusal
         except OutgoingUnreached as absence:
@@ -114,7 +111,7 @@ class Tool:
             raise ToolSilent(silence.sentence) from silence
         except UnicodeEncodeError as error:
             raise ToolRefused(
-                "The secret or the address holds characters that HTTP cannot carry."
+                "The secret or URL contains characters that are not valid in an HTTP request."
             ) from error
 
 
@@ -124,7 +121,7 @@ def basic(secret: str) -> str:
 
 
 def link(url: object) -> str:
-    """Return an address that a tool named, if a page may link to it; else nothing."""
+    """Return the URL if it is safe to link to, or an empty string."""
     if not isinstance(url, str) or len(url) > LONGEST_URL:
         return ""
     try:
@@ -134,35 +131,35 @@ def link(url: object) -> str:
     return url if parts.scheme in {"http", "https"} and parts.hostname else ""
 
 
-def text_of(answer: Answer) -> str:
-    """Return what a refusal says, as one line of plain words; empty if it is a page."""
+def text_of(response: Answer) -> str:
+    """Return a response's error message as one line, or an empty string for an HTML page."""
     try:
-        said = _reason(orjson.loads(answer.content))
+        message = _reason(orjson.loads(response.content))
     except orjson.JSONDecodeError:
-        said = "" if _kind_of(answer) == "a web page" else answer.text
-    return "".join(each for each in said if each.isprintable()).strip()[:LONGEST_WORDS]
+        message = "" if _kind_of(response) == "a web page" else response.text
+    return "".join(char for char in message if char.isprintable()).strip()[:LONGEST_WORDS]
 
 
-def _words(answer: Answer) -> str:
-    said = text_of(answer)
-    return f": {said}" if said else "."
+def _words(response: Answer) -> str:
+    message = text_of(response)
+    return f": {message}" if message else "."
 
 
 def _reason(document: Any) -> str:
-    """Return the sentence in an error document: each tool has its own place for it."""
+    """Find the message in a JSON error body. Each tool uses a different field."""
     if isinstance(document, str):
         return document
     if isinstance(document, list):
         return ", ".join(filter(None, map(_reason, document)))
     if not isinstance(document, dict):
         return ""
-    known = ("message", "msg", "detail", "reason", "base", "error_description", "error", "title")
-    return next((said for key in known if (said := _reason(document.get(key)))), "")
+    keys = ("message", "msg", "detail", "reason", "base", "error_description", "error", "title")
+    return next((message for key in keys if (message := _reason(document.get(key)))), "")
 
 
-def _kind_of(answer: Answer) -> str:
-    kind = answer.headers.get("content-type", "").partition(";")[0].strip().lower()
-    begins = answer.content[:200].lstrip().lower()
-    if "html" in kind or begins.startswith((b"<!doctype", b"<html")):
+def _kind_of(response: Answer) -> str:
+    kind = response.headers.get("content-type", "").partition(";")[0].strip().lower()
+    prefix = response.content[:200].lstrip().lower()
+    if "html" in kind or prefix.startswith((b"<!doctype", b"<html")):
         return "a web page"
-    return "something" if answer.content else "nothing"
+    return "other content" if response.content else "an empty body"

@@ -1,7 +1,8 @@
-"""GitLab: a pipeline with the request's id among its variables or its inputs.
+"""GitLab triggers. Pass the request ID to a pipeline as a variable or input.
 
-With an access token (role Maintainer, scope ``api``) an earlier pipeline is found by its variables. A trigger
-token can begin pipelines and read none: a call whose fate nobody knows is then never repeated by itself.
+With an access token (role Maintainer, scope ``api``), an earlier pipeline can be found by its
+variables. A trigger token cannot read pipelines, so a call with an unknown outcome is never retried
+automatically.
 """
 
 from collections.abc import Mapping
@@ -29,7 +30,9 @@ MOST_PIPELINES: Final = 20
 _WAITING: Final = frozenset(
     {"created", "waiting_for_resource", "waiting_for_callback", "preparing", "pending", "scheduled"}
 )
-_GONE: Final = "GitLab shows the pipeline no more: it was deleted, or the token may not see it."
+_GONE: Final = (
+    "The pipeline was not found in GitLab. It was deleted, or the token cannot access it."
+)
 _RUNNING: Final = frozenset({"running", "canceling"})
 
 
@@ -41,95 +44,97 @@ class GitLabTrigger:
     repeats = False
 
     def find(self, order: Order, since: datetime) -> Found:
-        """Read the variables of the pipelines of that time."""
-        tool = _tool(order)
-        listed = _pipelines(tool, order, since)
+        """Search the variables of recent pipelines for the request ID."""
+        client = _tool(order)
+        pipelines = _pipelines(client, order, since)
         try:
-            for pipeline in listed:
-                if order.own_id in _values(tool, order, pipeline):
+            for pipeline in pipelines:
+                if order.own_id in _values(client, order, pipeline):
                     return Found(_begun(pipeline))
-        except ToolRefused as refusal:
-            return Found(doubt=f"{whose(self.name, 'pipelines', len(listed))} {refusal.sentence}")
-        if len(listed) >= MOST_PIPELINES:
-            return Found(doubt=whose(self.name, "pipelines", len(listed)))
+        except ToolRefused as error:
+            return Found(doubt=f"{whose(self.name, 'pipelines', len(pipelines))} {error.sentence}")
+        if len(pipelines) >= MOST_PIPELINES:
+            return Found(doubt=whose(self.name, "pipelines", len(pipelines)))
         return Found()
 
     def begin(self, order: Order) -> Begun:
         """Create the pipeline."""
-        tool = _tool(order)
+        client = _tool(order)
         body = {"ref": order.ref, **self.given(order)}
-        return _begun(tool.mapping(tool.post_json(f"{order.address}/pipeline", body)))
+        return _begun(client.mapping(client.post_json(f"{order.address}/pipeline", body)))
 
     def given(self, order: Order) -> dict[str, Any]:
-        """Return what the pipeline is told."""
+        """Return the variables for the new pipeline."""
         return {
             "variables": [{"key": key, "value": value} for key, value in _variables(order).items()]
         }
 
-    def look(self, order: Order, begun: Begun) -> Seen:
+    def look(self, order: Order, run_ref: Begun) -> Seen:
         """Return the pipeline's status."""
-        tool = _tool(order)
-        answer = tool.get(f"{order.address}/pipelines/{begun.run_id}")
-        if answer.status == HTTPStatus.NOT_FOUND:
-            return Seen(Phase.FAILED, _GONE, begun)
-        return Seen(*_standing(tool.mapping(answer)), begun)
+        client = _tool(order)
+        response = client.get(f"{order.address}/pipelines/{run_ref.run_id}")
+        if response.status == HTTPStatus.NOT_FOUND:
+            return Seen(Phase.FAILED, _GONE, run_ref)
+        return Seen(*_standing(client.mapping(response)), run_ref)
 
 
 class GitLabInputsTrigger(GitLabTrigger):
-    """The same for a pipeline that declares inputs; an earlier one is known by its name, which holds the id.
+    """A trigger for a pipeline that declares inputs.
 
-    Inputs need no right to set variables, and GitLab refuses one that is not declared. It shows them nowhere,
-    so the pipeline's ``workflow: name`` says for which request it is.
+    Inputs do not require permission to set variables, and GitLab rejects undeclared ones. The API
+    does not expose them, so the pipeline's ``workflow: name`` must contain the request ID.
     """
 
     def find(self, order: Order, since: datetime) -> Found:
-        """Look through the names of the pipelines of that time."""
-        listed = _pipelines(_tool(order), order, since)
-        names = [str(pipeline.get("name") or "") for pipeline in listed]
-        for name, pipeline in zip(names, listed, strict=True):
+        """Search the names of recent pipelines for the request ID."""
+        pipelines = _pipelines(_tool(order), order, since)
+        names = [str(pipeline.get("name") or "") for pipeline in pipelines]
+        for name, pipeline in zip(names, pipelines, strict=True):
             if order.own_id in name:
                 return Found(_begun(pipeline))
-        strange = sum(not names_other(name) for name in names)
-        if strange or len(listed) >= MOST_PIPELINES:
+        unidentified = sum(not names_other(name) for name in names)
+        if unidentified or len(pipelines) >= MOST_PIPELINES:
             return Found(
-                doubt=whose(self.name, "pipelines", strange or len(listed))
-                + f" Let the pipeline's workflow name hold inputs.{INPUT}."
+                doubt=whose(self.name, "pipelines", unidentified or len(pipelines))
+                + f" Add inputs.{INPUT} to the pipeline's workflow name."
             )
         return Found()
 
     def given(self, order: Order) -> dict[str, Any]:
-        """Return what the pipeline is told."""
-        own = {INPUT: order.own_id, "gatehouse_model": order.model}
-        return {"inputs": {**order.parameters, **own}}
+        """Return the inputs for the new pipeline."""
+        builtin_inputs = {INPUT: order.own_id, "gatehouse_model": order.model}
+        return {"inputs": {**order.parameters, **builtin_inputs}}
 
 
 class GitLabTokenTrigger:
-    """The same project, by a pipeline trigger token."""
+    """A trigger that authenticates with a pipeline trigger token."""
 
     name = "GitLab"
     looks = False
     repeats = False
 
     def find(self, order: Order, since: datetime) -> Found:
-        """Say that nobody can tell."""
-        return Found(doubt="A GitLab trigger token cannot read which pipelines there are.")
+        """Report an unknown outcome, because a trigger token cannot list pipelines."""
+        return Found(doubt="A GitLab trigger token cannot list pipelines.")
 
     def begin(self, order: Order) -> Begun:
         """Trigger the pipeline."""
-        tool = Tool(self.name)
+        client = Tool(self.name)
         fields = {"token": order.secret, "ref": order.ref}
         fields |= {f"variables[{key}]": value for key, value in _variables(order).items()}
-        return _begun(tool.mapping(tool.post_form(f"{order.address}/trigger/pipeline", fields)))
+        return _begun(client.mapping(client.post_form(f"{order.address}/trigger/pipeline", fields)))
 
-    def look(self, order: Order, begun: Begun) -> Seen:
-        """Say what is known: that it was begun."""
-        return Seen(Phase.WAITING, "A trigger token cannot ask how far it is.", begun)
+    def look(self, order: Order, run_ref: Begun) -> Seen:
+        """Report the pipeline as waiting, because its status cannot be read."""
+        return Seen(
+            Phase.WAITING, "A GitLab trigger token cannot read the pipeline status.", run_ref
+        )
 
 
-def _pipelines(tool: Tool, order: Order, since: datetime) -> list[Mapping[str, Any]]:
-    """List the pipelines that were begun over REST and changed since then, newest first."""
-    listed = tool.document(
-        tool.get(
+def _pipelines(client: Tool, order: Order, since: datetime) -> list[Mapping[str, Any]]:
+    """List the API-created pipelines updated since the given time, newest first."""
+    pipelines = client.document(
+        client.get(
             f"{order.address}/pipelines",
             source="api",
             ref=order.ref,
@@ -137,9 +142,9 @@ def _pipelines(tool: Tool, order: Order, since: datetime) -> list[Mapping[str, A
             per_page=str(MOST_PIPELINES),
         )
     )
-    if not isinstance(listed, list):
-        raise ToolSilent("GitLab answered with JSON of another form than it documents.")
-    return listed
+    if not isinstance(pipelines, list):
+        raise ToolSilent("GitLab returned JSON in an unexpected format.")
+    return pipelines
 
 
 def _tool(order: Order) -> Tool:
@@ -150,10 +155,10 @@ def _variables(order: Order) -> dict[str, str]:
     return {**order.parameters, VARIABLE: order.own_id, "GATEHOUSE_MODEL": order.model}
 
 
-def _values(tool: Tool, order: Order, pipeline: Mapping[str, Any]) -> set[str]:
-    answer = tool.get(f"{order.address}/pipelines/{int(pipeline['id'])}/variables")
-    listed = tool.document(answer)
-    return {str(each.get("value")) for each in listed if each.get("key") == VARIABLE}
+def _values(client: Tool, order: Order, pipeline: Mapping[str, Any]) -> set[str]:
+    response = client.get(f"{order.address}/pipelines/{int(pipeline['id'])}/variables")
+    variables = client.document(response)
+    return {str(variable.get("value")) for variable in variables if variable.get("key") == VARIABLE}
 
 
 def _begun(pipeline: Mapping[str, Any]) -> Begun:
@@ -163,13 +168,13 @@ def _begun(pipeline: Mapping[str, Any]) -> Begun:
 def _standing(pipeline: Mapping[str, Any]) -> tuple[Phase, str]:
     status = str(pipeline.get("status"))[:40]
     if status in _WAITING:
-        return Phase.WAITING, f"The pipeline waits in GitLab ({status})."
+        return Phase.WAITING, f"The pipeline is waiting in GitLab ({status})."
     if status in _RUNNING:
-        return Phase.RUNNING, "The pipeline runs in GitLab."
+        return Phase.RUNNING, "The pipeline is running in GitLab."
     if status == "success":
-        return Phase.SUCCEEDED, "The pipeline ended well in GitLab."
+        return Phase.SUCCEEDED, "The pipeline succeeded in GitLab."
     if status == "manual":
-        return Phase.RUNNING, "The pipeline waits in GitLab until somebody plays a manual job."
+        return Phase.RUNNING, "The pipeline is waiting for a manual job in GitLab."
     return Phase.FAILED, f"The pipeline ended in GitLab: {status}."
 
 

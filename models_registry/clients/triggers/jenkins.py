@@ -1,7 +1,7 @@
-"""Jenkins: a job with parameters, the request's id among them; an earlier call is found by that parameter.
+"""Jenkins trigger. Passes the request ID as a build parameter and finds earlier builds by it.
 
-First the queue is read and then the builds: an item that leaves the queue in between is a build by then.
-Jenkins leaves out parameters that the job does not declare, so a build without ours may be ours.
+The queue is read before the builds, so an item that starts in between is not missed. Jenkins drops
+undeclared parameters, so a build without the parameter may belong to the request.
 """
 
 import re
@@ -38,60 +38,66 @@ class JenkinsTrigger:
     repeats = False
 
     def find(self, order: Order, since: datetime) -> Found:
-        """Look through the queue and the job's newest builds."""
-        tool, earliest = _tool(order), from_when(since).timestamp() * 1000
+        """Search the queue and the job's recent builds for the request ID."""
+        client, earliest = _tool(order), from_when(since).timestamp() * 1000
         tree = f"items[id,inQueueSince,task[url],{_PARAMETERS}]"
-        queue = tool.mapping(tool.get(f"{_root(order)}/queue/api/json", tree=tree)).get("items", [])
+        queue = client.mapping(client.get(f"{_root(order)}/queue/api/json", tree=tree)).get(
+            "items", []
+        )
         tree = f"builds[number,timestamp,{_PARAMETERS}]{{0,{MOST_BUILDS}}}"
-        builds = tool.mapping(tool.get(f"{order.address}/api/json", tree=tree)).get("builds", [])
+        builds = client.mapping(client.get(f"{order.address}/api/json", tree=tree)).get(
+            "builds", []
+        )
         for item in queue:
             if _request_of(item) == order.own_id:
                 return Found(_queued(str(item.get("id"))))
         for build in builds:
             if _request_of(build) == order.own_id:
                 return Found(_built(order, build.get("number")))
-        of_job = [item for item in queue if _is_of(item, order)]
-        lately = [build for build in builds if (build.get("timestamp") or 0) >= earliest]
-        strange = sum(not _request_of(each) for each in (*of_job, *lately))
-        if strange or len(lately) >= MOST_BUILDS:
+        job_items = [item for item in queue if _is_of(item, order)]
+        recent_builds = [build for build in builds if (build.get("timestamp") or 0) >= earliest]
+        unidentified = sum(not _request_of(entry) for entry in (*job_items, *recent_builds))
+        if unidentified or len(recent_builds) >= MOST_BUILDS:
             return Found(
-                doubt=whose(self.name, "builds", strange or len(lately))
-                + f" Let the job declare the parameter {PARAMETER}."
+                doubt=whose(self.name, "builds", unidentified or len(recent_builds))
+                + f" Declare the parameter {PARAMETER} in the job."
             )
         return Found()
 
     def begin(self, order: Order) -> Begun:
-        """Build with parameters; Jenkins answers with the place in its queue."""
-        tool = _tool(order)
-        answer = _build(tool, order)
-        if answer.status == HTTPStatus.FORBIDDEN and "crumb" in answer.text.lower():
-            answer = _build(tool, order, **_crumb(tool, order))
-        if answer.status == HTTPStatus.INTERNAL_SERVER_ERROR:
-            _refuse_without_parameters(tool, order)
-        tool.judge(answer)
-        item = _ITEM.search(answer.headers.get("location", ""))
+        """Queue a parameterized build and return its queue item."""
+        client = _tool(order)
+        response = _build(client, order)
+        if response.status == HTTPStatus.FORBIDDEN and "crumb" in response.text.lower():
+            response = _build(client, order, **_crumb(client, order))
+        if response.status == HTTPStatus.INTERNAL_SERVER_ERROR:
+            _refuse_without_parameters(client, order)
+        client.judge(response)
+        item = _ITEM.search(response.headers.get("location", ""))
         return _queued(item[1]) if item else Begun()
 
-    def look(self, order: Order, begun: Begun) -> Seen:
-        """Follow the place in the queue to the build, and that to its end."""
-        tool = _tool(order)
-        what, _, number = begun.run_id.partition("/")
-        if what == "build":
-            return _of_build(tool, order, begun, number)
-        answer = tool.get(f"{_root(order)}/queue/item/{number}/api/json")
-        if answer.status == HTTPStatus.NOT_FOUND:
+    def look(self, order: Order, run_ref: Begun) -> Seen:
+        """Return the status of the queue item or of the build it became."""
+        client = _tool(order)
+        ref_type, _, number = run_ref.run_id.partition("/")
+        if ref_type == "build":
+            return _of_build(client, order, run_ref, number)
+        response = client.get(f"{_root(order)}/queue/item/{number}/api/json")
+        if response.status == HTTPStatus.NOT_FOUND:
             # Jenkins forgets an item five minutes after it left the queue.
-            return Seen(Phase.WAITING, "Jenkins has forgotten the place in its queue.", Begun())
-        item = tool.mapping(answer)
+            return Seen(Phase.WAITING, "The Jenkins queue item has expired.", Begun())
+        item = client.mapping(response)
         if item.get("cancelled"):
-            return Seen(Phase.FAILED, "The build was cancelled in Jenkins' queue.", begun)
+            return Seen(Phase.FAILED, "The build was canceled in the Jenkins queue.", run_ref)
         executable = item.get("executable")
         if isinstance(executable, dict) and executable.get("number"):
             return Seen(
-                Phase.RUNNING, "The build runs in Jenkins.", _built(order, executable["number"])
+                Phase.RUNNING,
+                "The build is running in Jenkins.",
+                _built(order, executable["number"]),
             )
-        why = "".join(each for each in str(item.get("why") or "") if each.isprintable())[:200]
-        return Seen(Phase.WAITING, f"It waits in Jenkins' queue. {why}".strip(), begun)
+        reason = "".join(char for char in str(item.get("why") or "") if char.isprintable())[:200]
+        return Seen(Phase.WAITING, f"The build is queued in Jenkins. {reason}".strip(), run_ref)
 
 
 def _tool(order: Order) -> Tool:
@@ -104,53 +110,53 @@ def _root(order: Order) -> str:
     return order.address.partition("/job/")[0]
 
 
-def _build(tool: Tool, order: Order, **headers: str) -> Answer:
+def _build(client: Tool, order: Order, **headers: str) -> Answer:
     fields = {**order.parameters, PARAMETER: order.own_id, "GATEHOUSE_MODEL": order.model}
-    return tool.post_form(f"{order.address}/buildWithParameters", fields, **headers)
+    return client.post_form(f"{order.address}/buildWithParameters", fields, **headers)
 
 
-def _refuse_without_parameters(tool: Tool, order: Order) -> None:
-    """Say what to do about a job that has no parameters yet.
+def _refuse_without_parameters(client: Tool, order: Order) -> None:
+    """Raise ``ToolRejected`` if the job has no parameters yet.
 
-    Jenkins then throws (jenkins.model.ParameterizedJobMixIn.doBuildWithParameters), and its page has only a
-    number for whoever looks into its log. The parameters of a Jenkinsfile are known since its first build.
-
-    Raises:
-        ToolRefused: it has none, so nothing was begun.
+    Jenkins responds to such a job with an opaque server error
+    (jenkins.model.ParameterizedJobMixIn.doBuildWithParameters). It learns a Jenkinsfile's
+    parameters from the first build.
     """
     tree = "property[parameterDefinitions[name]]"
-    known = tool.mapping(tool.get(f"{order.address}/api/json", tree=tree)).get("property") or []
-    if not any((each or {}).get("parameterDefinitions") for each in known):
+    properties = (
+        client.mapping(client.get(f"{order.address}/api/json", tree=tree)).get("property") or []
+    )
+    if not any((job_property or {}).get("parameterDefinitions") for job_property in properties):
         raise ToolRefused(
-            "Jenkins knows no parameters of this job yet: it learns those of a Jenkinsfile from the first "
-            "build. Run it once in Jenkins, then ask for the training again."
+            "The Jenkins job has no parameters yet. Run it once in Jenkins to load the "
+            "parameters from the Jenkinsfile, then request retraining again."
         )
 
 
-def _crumb(tool: Tool, order: Order) -> dict[str, str]:
-    """Return the headers of a crumb, which is good for the session that it came with.
+def _crumb(client: Tool, order: Order) -> dict[str, str]:
+    """Return the headers for a CSRF crumb and its session.
 
-    Jenkins asks for one where the secret is a password; an API token needs none.
+    Jenkins requires a crumb with a password, but not with an API token.
     """
-    answer = tool.get(f"{_root(order)}/crumbIssuer/api/json")
-    said = tool.mapping(answer)
-    cookie = answer.headers.get("set-cookie", "").partition(";")[0]
-    return {str(said.get("crumbRequestField")): str(said.get("crumb")), "cookie": cookie}
+    response = client.get(f"{_root(order)}/crumbIssuer/api/json")
+    crumb = client.mapping(response)
+    cookie = response.headers.get("set-cookie", "").partition(";")[0]
+    return {str(crumb.get("crumbRequestField")): str(crumb.get("crumb")), "cookie": cookie}
 
 
-def _request_of(thing: Mapping[str, Any]) -> str:
+def _request_of(item: Mapping[str, Any]) -> str:
     return next(
-        (str(pair.get("value")) for pair in _pairs(thing) if pair.get("name") == PARAMETER), ""
+        (str(pair.get("value")) for pair in _pairs(item) if pair.get("name") == PARAMETER), ""
     )
 
 
-def _pairs(thing: Mapping[str, Any]) -> Iterable[Mapping[str, Any]]:
-    for action in thing.get("actions") or []:
+def _pairs(item: Mapping[str, Any]) -> Iterable[Mapping[str, Any]]:
+    for action in item.get("actions") or []:
         yield from (action or {}).get("parameters") or []
 
 
 def _is_of(item: Mapping[str, Any], order: Order) -> bool:
-    """Return whether a queue item is of our job; Jenkins may know itself by another host's name."""
+    """Return whether a queue item belongs to the job. Jenkins may report a different host name."""
     url = str((item.get("task") or {}).get("url") or "").rstrip("/")
     return url.partition("/job/")[2] == order.address.partition("/job/")[2]
 
@@ -163,17 +169,17 @@ def _built(order: Order, number: object) -> Begun:
     return Begun(f"build/{number}", f"{order.address}/{number}/")
 
 
-def _of_build(tool: Tool, order: Order, begun: Begun, number: str) -> Seen:
-    answer = tool.get(f"{order.address}/{number}/api/json", tree="building,result")
-    if answer.status == HTTPStatus.NOT_FOUND:
-        return Seen(Phase.FAILED, "Jenkins has the build no more: somebody deleted it.", begun)
-    build = tool.mapping(answer)
+def _of_build(client: Tool, order: Order, run_ref: Begun, number: str) -> Seen:
+    response = client.get(f"{order.address}/{number}/api/json", tree="building,result")
+    if response.status == HTTPStatus.NOT_FOUND:
+        return Seen(Phase.FAILED, "The build was deleted in Jenkins.", run_ref)
+    build = client.mapping(response)
     result = str(build.get("result") or "")[:40]
     if build.get("building") or not result:
-        return Seen(Phase.RUNNING, "The build runs in Jenkins.", begun)
+        return Seen(Phase.RUNNING, "The build is running in Jenkins.", run_ref)
     if result in {"SUCCESS", "UNSTABLE"}:
-        return Seen(Phase.SUCCEEDED, f"The build ended in Jenkins: {result}.", begun)
-    return Seen(Phase.FAILED, f"The build ended in Jenkins: {result}.", begun)
+        return Seen(Phase.SUCCEEDED, f"The build ended in Jenkins: {result}.", run_ref)
+    return Seen(Phase.FAILED, f"The build ended in Jenkins: {result}.", run_ref)
 
 
 TRIGGERS: Final[dict[str, Trigger]] = {TriggerKind.JENKINS: JenkinsTrigger()}

@@ -1,7 +1,7 @@
-"""What the portal asks a tool that trains models, and what it gets.
+"""The retraining trigger interface, with its errors and data types.
 
-A call that begins a training is made at most once unless the tool itself makes repeating harmless. Before
-it is made, the request's row says so; whoever finds that row later asks :meth:`Trigger.find` first.
+A call that starts a run is made at most once, unless the tool is idempotent. The attempt is
+recorded before the call, and a worker that finds such a record calls :meth:`Trigger.find` first.
 """
 
 from collections.abc import Mapping
@@ -12,9 +12,9 @@ from typing import Protocol
 
 
 class ToolError(Exception):
-    """The tool was of no use; ``sentence`` says why, for people.
+    """A call to a training tool failed.
 
-    ``wait`` is how many seconds it wants to be left alone.
+    ``sentence`` is the user-facing message. ``wait`` is the requested retry delay in seconds.
     """
 
     def __init__(self, sentence: str, *, wait: float | None = None) -> None:
@@ -24,25 +24,25 @@ class ToolError(Exception):
 
 
 class ToolRefused(ToolError):
-    """A definite no: nothing was begun, and asking again cannot help."""
+    """A permanent failure. No run was started."""
 
 
 class ToolAway(ToolError):
-    """Nothing was begun: there was no connection, or it said "later"."""
+    """A transient failure, such as a connection error or rate limit. No run was started."""
 
 
 class ToolSilent(ToolError):
-    """No answer, or none that makes sense: whether something was begun, nobody can tell."""
+    """The response was missing or invalid, so a run may or may not have started."""
 
 
 @dataclass(frozen=True)
 class Order:
-    """What shall be begun, and where.
+    """The parameters for starting a training run.
 
     Attributes:
-        own_id: the request's id, the same in every system.
-        model: as MLflow calls it.
-        secret: the text of the secret's file.
+        own_id: The request ID, shared across all systems.
+        model: The model's name in MLflow.
+        secret: The content of the secret file.
     """
 
     own_id: str
@@ -56,7 +56,7 @@ class Order:
 
 @dataclass(frozen=True)
 class Begun:
-    """A training that the tool has begun, or will: its own name for it, empty if it said none."""
+    """A reference to a started or queued run. ``run_id`` is empty if the tool returned none."""
 
     run_id: str = ""
     url: str = ""
@@ -64,14 +64,14 @@ class Begun:
 
 @dataclass(frozen=True)
 class Found:
-    """What became of an earlier call: begun, or surely not, or ``doubt`` says why nobody can tell."""
+    """The outcome of an earlier call: a run, no run, or the reason it is unknown (``doubt``)."""
 
     begun: Begun | None = None
     doubt: str = ""
 
 
 class Phase(StrEnum):
-    """How far a training is."""
+    """The phase of a training run."""
 
     WAITING = "waiting"
     RUNNING = "running"
@@ -81,7 +81,7 @@ class Phase(StrEnum):
 
 @dataclass(frozen=True)
 class Seen:
-    """How a training stands; ``begun`` is what the tool calls it now."""
+    """The status of a training run, with its current reference."""
 
     phase: Phase
     sentence: str
@@ -89,14 +89,15 @@ class Seen:
 
 
 class Trigger(Protocol):
-    """The calls. Every one of them waits for the network: no transaction around it.
+    """A client that starts and monitors training runs.
 
-    Every call may raise ToolRefused, ToolAway and ToolSilent.
+    Every method may make network calls, so do not call one inside a transaction. Every method may
+    raise ``ToolRejected``, ``ToolUnavailable`` or ``ToolOutcomeUnknown``.
 
     Attributes:
-        name: the tool's, for people.
-        looks: whether it can be asked how far a training is.
-        repeats: whether the same order may be sent again without beginning a second training.
+        name: The tool's display name.
+        supports_polling: Whether the tool reports a run's status.
+        is_idempotent: Whether a call can be repeated without starting a second run.
     """
 
     name: str
@@ -104,10 +105,10 @@ class Trigger(Protocol):
     repeats: bool
 
     def find(self, order: Order, since: datetime) -> Found:
-        """Look whether an earlier call, made after ``since``, has begun this order."""
+        """Check whether a call made after ``since`` already started the run."""
 
     def begin(self, order: Order) -> Begun:
-        """Begin it."""
+        """Start the run."""
 
     def look(self, order: Order, begun: Begun) -> Seen:
-        """Return how far it is."""
+        """Return the run's status."""

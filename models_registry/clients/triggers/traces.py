@@ -1,29 +1,26 @@
-"""Traces that an earlier call left in a tool: ours, another request's, or somebody's nobody knows."""
+"""Helpers for matching a tool's runs to retraining requests."""
 
 import re
 from datetime import datetime, timedelta
 from typing import Final
 
 MARGIN: Final = timedelta(minutes=5)
-"""By which the tool's clock may be behind ours."""
+"""How far the tool's clock may lag behind Gatehouse's."""
 _OWN_ID: Final = re.compile(
     r"gatehouse-[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}"
 )
 
 
 def from_when(since: datetime) -> datetime:
-    """Return from when on a trace may be that of a call at ``since``."""
+    """Return the earliest time of a run that a call at ``since`` could have started."""
     return since - MARGIN
 
 
 def names_other(text: str) -> bool:
-    """Return whether it says for which request it is; call it when it is not for ours."""
+    """Return whether the text contains the ID of any retraining request."""
     return _OWN_ID.search(text) is not None
 
 
-def whose(tool: str, things: str, count: int) -> str:
-    """Return why nobody can tell."""
-    return (
-        f"{tool} has {count} {things} of that time that do not say for which request they are; one of "
-        "them may be ours."
-    )
+def whose(tool: str, noun: str, count: int) -> str:
+    """Explain why the outcome of an earlier call is unknown."""
+    return f"{tool} has {count} recent {noun} without a request ID. One of them may belong to this request."

@@ -1,7 +1,7 @@
-"""Any other tool: a signed POST that says what is wanted. Sent again, it has the same id.
+"""Generic trigger that sends a signed POST request.
 
-Standard Webhooks (``audit/webhooks.py``), with ``Idempotency-Key`` beside ``webhook-id``: whoever takes it
-carries out one id once, so repeating is harmless.
+Follows Standard Webhooks (``audit/webhooks.py``) and adds ``Idempotency-Key``. Retries reuse the ID
+and receivers must process each ID once, so retries are safe.
 """
 
 from datetime import datetime
@@ -27,38 +27,38 @@ from models_registry.naming import RETRAINING_TAG
 
 
 class WebhookTrigger:
-    """One address that takes signed messages."""
+    """A trigger for an endpoint that accepts signed webhooks."""
 
-    name = "The webhook's receiver"
+    name = "The webhook receiver"
     looks = False
     repeats = True
 
     def find(self, order: Order, since: datetime) -> Found:
-        """Say that it may be sent again."""
+        """Report no run, because resending is safe."""
         return Found()
 
     def begin(self, order: Order) -> Begun:
-        """Send it."""
+        """Send the webhook."""
         body = orjson.dumps(_message(order))
-        stamp = str(int(timezone.now().timestamp()))
+        timestamp = str(int(timezone.now().timestamp()))
         try:
-            signed = signature(signing_key(order.secret), order.own_id, stamp, body)
+            signed = signature(signing_key(order.secret), order.own_id, timestamp, body)
         except SecretUnreadable as error:
-            raise ToolRefused(f"The call cannot be signed: {error}") from error
-        tool = Tool(self.name)
+            raise ToolRefused(f"Cannot sign the webhook: {error}") from error
+        client = Tool(self.name)
         headers = {
             "content-type": "application/json",
             "idempotency-key": order.own_id,
             "webhook-id": order.own_id,
-            "webhook-timestamp": stamp,
+            "webhook-timestamp": timestamp,
             "webhook-signature": signed,
         }
-        tool.judge(tool.send(order.address, body, headers))
+        client.judge(client.send(order.address, body, headers))
         return Begun(order.own_id)
 
-    def look(self, order: Order, begun: Begun) -> Seen:
-        """Say what is known: that it was taken."""
-        return Seen(Phase.WAITING, "The receiver took the call.", begun)
+    def look(self, order: Order, run_ref: Begun) -> Seen:
+        """Report the run as waiting, because its status cannot be read."""
+        return Seen(Phase.WAITING, "The receiver accepted the webhook.", run_ref)
 
 
 def _message(order: Order) -> dict[str, object]:

@@ -1,4 +1,4 @@
-"""``manage.py sync_models [PROJECT[/REGISTRY]]``: read model registries now, and say how it goes."""
+"""``manage.py sync_models [PROJECT[/REGISTRY]]``: sync model registries and print progress."""
 
 import time
 from argparse import ArgumentParser
@@ -12,51 +12,54 @@ from models_registry.models import ModelVersion, Registry, Sync, SyncPhase, Sync
 from models_registry.reconcile import Tell
 
 LINE_SECONDS: Final = 1.0
-"""A phase that goes on is not told more often."""
+"""Minimum interval between progress lines within a phase."""
 
 
 class Command(BaseCommand):
-    """Reads registries in this process, as a worker does; whoever comes next goes on where it stopped."""
+    """Syncs registries in this process. The next sync resumes an interrupted one."""
 
-    help = "Compare the model registries with MLflow now."
+    help = "Sync model registries with MLflow now."
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        """Which registries, and how thoroughly."""
         parser.add_argument("which", nargs="?", default="", help="a project, or project/registry")
         parser.add_argument(
-            "--every-answer", action="store_true", help="compare answers too that did not change"
+            "--every-answer",
+            action="store_true",
+            help="also compare responses that have not changed since the last sync",
         )
         parser.add_argument(
-            "--no-files", action="store_true", help="leave model files to the workers"
+            "--no-files", action="store_true", help="leave reading model files to the workers"
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Read them one after the other; exits with 1 if one could not be read."""
+        """Sync each registry in turn. Exit with status 1 if any sync fails."""
         registries = self._registries(options["which"])
         with coming_from(Origin("command")):
-            well = [self._sync(each, options) for each in registries]
-        if not all(well):
+            results = [self._sync(registry, options) for registry in registries]
+        if not all(results):
             raise SystemExit(1)
 
-    def _registries(self, which: str) -> list[Registry]:
-        slug, _, name = which.partition("/")
-        found = Registry.objects.select_related("project").order_by("pk")
-        found = found.filter(project__slug=slug) if slug else found
-        found = found.filter(name=name) if name else found
-        if not found:
+    def _registries(self, selector: str) -> list[Registry]:
+        slug, _, name = selector.partition("/")
+        registries = Registry.objects.select_related("project").order_by("pk")
+        registries = registries.filter(project__slug=slug) if slug else registries
+        registries = registries.filter(name=name) if name else registries
+        if not registries:
             raise CommandError(
-                f"There is no model registry {which}." if which else "There is none."
+                f"Model registry {selector} does not exist."
+                if selector
+                else "No model registries are configured."
             )
-        return list(found)
+        return list(registries)
 
     def _sync(self, registry: Registry, options: dict[str, Any]) -> bool:
         label = f"{registry.project.slug}/{registry.name}"
         if not registry.is_active:
-            self.stdout.write(f"{label}: switched off.")
+            self.stdout.write(f"{label}: disabled.")
             return True
         tell = self._telling(label)
         if not work.sync(registry.pk, every_answer=options["every_answer"], tell=tell):
-            self.stdout.write(f"{label}: a worker is reading it just now.")
+            self.stdout.write(f"{label}: a worker is already syncing this registry.")
             return True
         sync = Sync.objects.get(pk=registry.pk)
         self.stdout.write(
@@ -69,7 +72,7 @@ class Command(BaseCommand):
         return True
 
     def _telling(self, label: str) -> Tell:
-        """Return what writes a line when a phase begins, and now and then while it goes on."""
+        """Return a callback that prints progress at the start of each phase and periodically after."""
         last: tuple[SyncPhase | None, float] = None, 0.0
 
         def tell(phase: SyncPhase, done: int, total: int) -> None:
@@ -78,8 +81,8 @@ class Command(BaseCommand):
             if phase == last[0] and now - last[1] < LINE_SECONDS:
                 return
             last = phase, now
-            how_far = f": {done} of {total}" if total else f": {done}" if done else ""
-            self.stdout.write(f"{label}: {phase.label}{how_far}.")
+            progress = f": {done} of {total}" if total else f": {done}" if done else ""
+            self.stdout.write(f"{label}: {phase.label}{progress}.")
 
         return tell
 
@@ -92,7 +95,7 @@ class Command(BaseCommand):
             nonlocal done
             done += 1
             if done % 50 == 0 or done == total:
-                self.stdout.write(f"{label}: files of {done} of {total} versions.")
+                self.stdout.write(f"{label}: read files for {done} of {total} versions.")
 
         if total:
             work.read_waiting_files(registry.pk, tell=tell)
