@@ -1,4 +1,4 @@
-"""MLflow's names and the catalog's: which models belong to a registry, and what they are called here."""
+"""Match MLflow model names against patterns and derive artifact names from them."""
 
 import hashlib
 import re
@@ -9,44 +9,45 @@ from catalog.models import Artifact
 from models_registry.models import Registry
 
 RETRAINING_TAG = "gatehouse.retraining_request"
-"""Tag of a model version or its run in MLflow: which retraining request it answers."""
+"""The MLflow tag that links a version or its run to a retraining request."""
 
 _LONGEST = 160
 _SIGNS = 8
 
 
 def belongs(name: str, patterns: str) -> bool:
-    """Return whether a model's name fits one of the patterns, which are separated by commas."""
+    """Return whether a model name matches any of the comma-separated patterns."""
     return any(fnmatchcase(name, pattern) for pattern in patterns_of(patterns))
 
 
 def patterns_of(patterns: str) -> list[str]:
-    """Return the single patterns."""
-    return [each.strip() for each in patterns.split(",") if each.strip()]
+    """Split comma-separated patterns."""
+    return [pattern.strip() for pattern in patterns.split(",") if pattern.strip()]
 
 
 def artifact_name(registry: Registry, name: str) -> str:
-    """Return a free name in the catalog for a model: the same one, if it fits and nobody has it.
+    """Return an unused artifact name for a model.
 
-    Otherwise what can be kept of it, with some signs of its digest.
+    Uses the model's name if it is valid and free, and otherwise a sanitized name with a hash
+    suffix.
     """
-    plain = _plain(name)
-    sign = hashlib.sha256(f"{registry.pk}/{name}".encode("utf-8", "replace")).hexdigest()[:_SIGNS]
-    wanted = plain if plain == name else f"{plain}-{sign}"
+    base_name = _plain(name)
+    suffix = hashlib.sha256(f"{registry.pk}/{name}".encode("utf-8", "replace")).hexdigest()[:_SIGNS]
+    preferred = base_name if base_name == name else f"{base_name}-{suffix}"
     candidates = [
-        wanted,
-        f"{plain}-{sign}",
-        *(f"{plain}-{sign}-{count}" for count in range(2, 1000)),
+        preferred,
+        f"{base_name}-{suffix}",
+        *(f"{base_name}-{suffix}-{count}" for count in range(2, 1000)),
     ]
     taken = set(
-        Artifact.objects.filter(project_id=registry.project_id, name__startswith=plain).values_list(
-            "name", flat=True
-        )
+        Artifact.objects.filter(
+            project_id=registry.project_id, name__startswith=base_name
+        ).values_list("name", flat=True)
     )
-    return next(each for each in candidates if each not in taken)
+    return next(candidate for candidate in candidates if candidate not in taken)
 
 
 def _plain(name: str) -> str:
-    spelt = unicodedata.normalize("NFKD", name).encode("ascii", "ignore").decode()
-    fitting = re.sub(r"[^A-Za-z0-9._/-]+", "-", spelt)[:_LONGEST]
-    return fitting.strip("._/-") or "model"
+    ascii_name = unicodedata.normalize("NFKD", name).encode("ascii", "ignore").decode()
+    sanitized = re.sub(r"[^A-Za-z0-9._/-]+", "-", ascii_name)[:_LONGEST]
+    return sanitized.strip("._/-") or "model"

@@ -1,12 +1,11 @@
-"""Compare everything in a registry with what is known of it: the truth, of which webhooks are only hints.
+"""Sync a registry by comparing MLflow with the database. Webhooks only make this happen sooner.
 
-No transaction is open while MLflow is waited for: what it answered is written by actions, page by page.
-Whoever goes on after a worker that died finds what was taken in until then and lists again; what is
-known already costs a comparison and no write.
+No transaction is open during network calls. Actions write the results page by page, so a sync that
+follows a crash only rereads the imported data.
 
-MLflow's pages are offsets into a sorted list. Rows that are added while it is read come twice or later,
-but where a row vanished the next page begins one row too late. So the seam between two pages is looked
-at once more, model by model, and nothing is called deleted before MLflow was asked for it by name.
+MLflow paginates by offset. Rows added during a listing appear twice or later, but a deleted row
+makes the next page skip one. Page boundaries are therefore rechecked model by model, and nothing is
+marked deleted until a lookup by name confirms it.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -31,32 +30,31 @@ from models_registry.models import ModelVersion, RegisteredModel, Registry, Sync
 from models_registry.naming import belongs
 
 AT_ONCE: Final = 200
-"""New versions per transaction, and runs per question."""
+"""New versions per transaction, and runs per request."""
 
 NAMED: Final = 5
-"""Models that a sentence names."""
+"""Maximum number of model names in the summary."""
 
 SAY_EVERY: Final = 50
-"""Single questions between two renewals of the lease."""
+"""Individual lookups between lease renewals."""
 
 T = TypeVar("T")
 Key = tuple[str, int]
 Tell = Callable[[SyncPhase, int, int], None]
-"""Hears the phase, how much of it is done, and of how much; 0 while nobody knows."""
+"""Receives the phase, the completed count and the total (0 if unknown)."""
 
 
 def in_silence(_phase: SyncPhase, _done: int, _total: int) -> None:
-    """Tell nobody."""
+    """Discard progress updates."""
 
 
 @dataclass
 class Reconcile:
-    """One comparison, by the worker that holds the registry's lease.
+    """One sync of a registry, run by the worker that holds its lease.
 
     Attributes:
-        between: called between two pages or portions, when nothing that was read waits to be compared;
-            looks at hints.
-        tell: hears how far it is.
+        between: Called between pages and batches, when no fetched data is pending. Processes hints.
+        tell: Receives progress updates.
     """
 
     registry: Registry
@@ -66,30 +64,29 @@ class Reconcile:
     between: Callable[[], None] = lambda: None
     tell: Tell = in_silence
     names: list[str] = field(default_factory=list)
-    """All models in MLflow's order, those of other projects too."""
+    """All model names in MLflow's order, including those of other projects."""
     seen: set[Key] = field(default_factory=set)
     taken_in: int = 0
     changed: int = 0
     gone: int = 0
     hidden: dict[str, str] = field(default_factory=dict)
-    """What was here and MLflow neither shows nor calls deleted, each with its words."""
+    """Imported objects that MLflow hides without confirming deletion, with its error messages."""
     pages: list[str] = field(default_factory=list)
 
     def everything(self, *, pages_before: Sequence[str] = (), about: int = 0) -> None:
-        """Compare the whole registry.
+        """Sync the whole registry.
 
         Args:
-            pages_before: digests of the answers that were compared last. If all come again, nothing
-                about versions is new.
-            about: how many versions there probably are.
+            pages_before: Response digests from the last sync. Unchanged pages are skipped.
+            about: The expected number of versions.
 
         Raises:
-            RegistryUnavailable, RegistryRefused: MLflow is of no use now.
-            LeaseLost: another worker took over.
+            RegistryUnavailable, RegistryRejected: A call to MLflow failed.
+            LeaseLost: Another worker took over.
         """
         self._say(SyncPhase.MODELS)
         for page in self.client.model_pages():
-            self.names += [each.name for each in page]
+            self.names += [remote.name for remote in page]
             self._compare_models(page)
         self._say(SyncPhase.VERSIONS)
         self._versions(pages_before, about)
@@ -98,42 +95,45 @@ class Reconcile:
             self._absent_versions()
 
     def of_model(self, name: str) -> None:
-        """Compare one model and its versions."""
+        """Sync one model and its versions."""
         if not belongs(name, self.registry.name_pattern):
             return
-        seen = self._model(name)
-        if seen is not None:
-            self._compare_models([seen])
+        remote_model = self._model(name)
+        if remote_model is not None:
+            self._compare_models([remote_model])
             versions = self.client.versions_of(name)
-            self.seen |= {(each.model, each.number) for each in versions}
+            self.seen |= {(version.model, version.number) for version in versions}
             self._compare_versions(versions)
         self._absent_models(name)
-        if seen is not None:
+        if remote_model is not None:
             self._absent_versions(name)
 
     @property
     def sentence(self) -> str:
-        """What was done, for people."""
+        """A user-facing summary of the sync."""
         done = [
-            f"{count} {what}"
-            for count, what in (
+            f"{count} {label}"
+            for count, label in (
                 (self.taken_in, "new versions"),
                 (self.changed, "changed"),
-                (self.gone, "gone"),
+                (self.gone, "deleted"),
             )
             if count
         ]
-        return f"Compared: {', '.join(done) or 'nothing new'}.{self._what_is_hidden}"
+        return f"Sync complete: {', '.join(done) or 'nothing new'}.{self._what_is_hidden}"
 
     @property
     def _what_is_hidden(self) -> str:
         if not self.hidden:
             return ""
         names = sorted(self.hidden)
-        shown = [*names[:NAMED], *([f"{len(names) - NAMED} more"] if len(names) > NAMED else [])]
+        listed_names = [
+            *names[:NAMED],
+            *([f"{len(names) - NAMED} more"] if len(names) > NAMED else []),
+        ]
         return (
-            f" The registry's account is no longer shown {', '.join(shown)}: deleted, or not to be read by "
-            f"it any more. {self.hidden[names[0]]}"
+            f" The registry's account can no longer see {', '.join(listed_names)} (deleted, or "
+            f"access was removed). {self.hidden[names[0]]}"
         )
 
     def _say(self, phase: SyncPhase, done: int = 0, total: int = 0) -> None:
@@ -141,7 +141,7 @@ class Reconcile:
         self.tell(phase, done, total)
 
     def _model(self, name: str) -> ModelSeen | None:
-        """Return a model if MLflow shows it. To an account with few rights it does not say what is gone."""
+        """Return a model if it is visible. MLflow does not confirm deletions to restricted accounts."""
         try:
             return self.client.model(name)
         except NotShown:
@@ -150,53 +150,57 @@ class Reconcile:
     # ── models ──────────────────────────────────────────────────────────────────────────────────
 
     def _compare_models(self, page: Iterable[ModelSeen]) -> None:
-        mine = [each for each in page if belongs(each.name, self.registry.name_pattern)]
+        matching = [remote for remote in page if belongs(remote.name, self.registry.name_pattern)]
         known = {row.name: row for row in self._known_models()}
         different = [
-            each
-            for each in mine
-            if each.name not in known or known[each.name].fingerprint != each.fingerprint
+            remote
+            for remote in matching
+            if remote.name not in known or known[remote.name].fingerprint != remote.fingerprint
         ]
-        # New names first: a model that was renamed leaves its own to another one.
-        for each in sorted(different, key=lambda each: each.name in known):
-            self._follow_name(each, known)
+        # Process new names first, because another model may reuse a renamed model's old name.
+        for remote in sorted(different, key=lambda remote: remote.name in known):
+            self._follow_name(remote, known)
         if different:
             take_in_models(self.registry, different, holder=self.holder, by=self.by)
 
-    def _follow_name(self, seen: ModelSeen, known: dict[str, RegisteredModel]) -> None:
-        """A name of the same age as a model that has its own no more: it was renamed, or two swapped theirs.
+    def _follow_name(self, remote_model: ModelSeen, known: dict[str, RegisteredModel]) -> None:
+        """Detect a rename, or a swap of two names, by matching creation times.
 
-        Where more than two changed their names in a circle, one of them counts as new.
+        If more than two models rotate their names, one of them is treated as new.
 
         Args:
-            known: by name; kept up to date.
+            known: The imported models by name. Updated in place.
         """
-        there = known.get(seen.name)
-        if seen.created_at is None or (there and there.created_in_mlflow_at == seen.created_at):
+        name_holder = known.get(remote_model.name)
+        if remote_model.created_at is None or (
+            name_holder and name_holder.created_in_mlflow_at == remote_model.created_at
+        ):
             return
         for row in [
-            each for each in known.values() if each.created_in_mlflow_at == seen.created_at
+            remote
+            for remote in known.values()
+            if remote.created_in_mlflow_at == remote_model.created_at
         ]:
-            if self._is_called_so_now(row, seen, instead_of=there):
+            if self._is_called_so_now(row, remote_model, instead_of=name_holder):
                 del known[row.name]
                 row.registry = self.registry
-                if there is None:
-                    rename_model(row, seen, holder=self.holder, by=self.by)
+                if name_holder is None:
+                    rename_model(row, remote_model, holder=self.holder, by=self.by)
                 else:
-                    there.registry = self.registry
-                    swap_names(row, there, holder=self.holder, by=self.by)
-                    known[there.name] = there
+                    name_holder.registry = self.registry
+                    swap_names(row, name_holder, holder=self.holder, by=self.by)
+                    known[name_holder.name] = name_holder
                 known[row.name] = row
                 return
 
     def _is_called_so_now(
-        self, row: RegisteredModel, seen: ModelSeen, *, instead_of: RegisteredModel | None
+        self, row: RegisteredModel, remote_model: ModelSeen, *, instead_of: RegisteredModel | None
     ) -> bool:
-        """Ask who has its former name: nobody or a later one; or the one whose name it has now."""
+        """Confirm a rename by checking which model, if any, now has the old name."""
         now = self._model(row.name)
         if instead_of is not None:
             return now is not None and now.created_at == instead_of.created_in_mlflow_at
-        return now is None or now.created_at != seen.created_at
+        return now is None or now.created_at != remote_model.created_at
 
     def _known_models(self) -> list[RegisteredModel]:
         return list(RegisteredModel.objects.filter(registry=self.registry, gone_at=None))
@@ -212,7 +216,7 @@ class Reconcile:
             is_known = page.digest in pages_before[number : number + 1]
             if not is_known:
                 self._compare_versions(page.versions)
-            # Between two pages that are as they were, nothing came or went before they were made.
+            # No rows can have shifted between two unchanged pages.
             if not (is_known and was_known):
                 self._look_at_seam(last, page)
             last, was_known = page.keys[-1] if page.keys else last, is_known
@@ -220,20 +224,20 @@ class Reconcile:
             self.between()
 
     def _look_at_seam(self, last: Key | None, page: VersionPage) -> None:
-        """Ask for the versions between the end of one page and the beginning of the next."""
+        """Fetch any versions skipped between the end of one page and the start of the next."""
         if last is None or not page.keys or page.keys[0] == (last[0], last[1] + 1):
             return
         first_name, first_number = page.keys[0]
         for name in self._names_between(last[0], first_name):
             if name == first_name != last[0] and first_number == 1:
-                continue  # nothing comes before it
+                continue  # no earlier version exists
             unseen = [
-                each
-                for each in self.client.versions_of(name)
-                if (each.model, each.number) not in self.seen
-                and (name != first_name or each.number < first_number)
+                remote
+                for remote in self.client.versions_of(name)
+                if (remote.model, remote.number) not in self.seen
+                and (name != first_name or remote.number < first_number)
             ]
-            self.seen |= {(each.model, each.number) for each in unseen}
+            self.seen |= {(remote.model, remote.number) for remote in unseen}
             self._compare_versions(unseen)
 
     def _names_between(self, first: str, last: str) -> list[str]:
@@ -245,52 +249,58 @@ class Reconcile:
 
     def _compare_versions(self, versions: Sequence[VersionSeen]) -> None:
         pattern = self.registry.name_pattern
-        fits = {name: belongs(name, pattern) for name in {each.model for each in versions}}
-        mine = [each for each in versions if fits[each.model]]
-        self._take_in_missed_models({each.model for each in mine})
-        known = self._fingerprints({each.model for each in mine})
+        matches = {name: belongs(name, pattern) for name in {version.model for version in versions}}
+        matching = [version for version in versions if matches[version.model]]
+        self._take_in_missed_models({remote.model for remote in matching})
+        known = self._fingerprints({remote.model for remote in matching})
         changed = [
-            each
-            for each in mine
-            if known.get((each.model, each.number), each.fingerprint) != each.fingerprint
+            remote
+            for remote in matching
+            if known.get((remote.model, remote.number), remote.fingerprint) != remote.fingerprint
         ]
         if changed:
             self.changed += len(changed)
             follow_versions(self.registry, changed, holder=self.holder, by=self.by)
-        self._take_in([each for each in mine if (each.model, each.number) not in known])
+        self._take_in([remote for remote in matching if (remote.model, remote.number) not in known])
 
     def _take_in(self, new: Sequence[VersionSeen]) -> None:
         for start in range(0, len(new), AT_ONCE):
             self._say(SyncPhase.RUNS, start, len(new))
-            portion = new[start : start + AT_ONCE]
-            runs = self.client.runs([each.run_id for each in portion if each.run_id])
+            batch = new[start : start + AT_ONCE]
+            runs = self.client.runs([remote.run_id for remote in batch if remote.run_id])
             self.taken_in += take_in_versions(
-                self.registry, portion, runs, holder=self.holder, by=self.by
+                self.registry, batch, runs, holder=self.holder, by=self.by
             )
             self.between()
 
     def _take_in_missed_models(self, names: set[str]) -> None:
-        """Models that were registered after their list was read, or that its pages skipped."""
+        """Import models that the model listing skipped or that were registered after it."""
         missed = names - {row.name for row in self._known_models()}
-        found = [seen for name in sorted(missed) if (seen := self._model(name)) is not None]
-        if found:
-            self._compare_models(found)
+        remote_models = [
+            remote_model
+            for name in sorted(missed)
+            if (remote_model := self._model(name)) is not None
+        ]
+        if remote_models:
+            self._compare_models(remote_models)
 
     def _fingerprints(self, names: set[str]) -> dict[Key, str]:
-        """Return what is known of the models' versions; a version that was called gone has no fingerprint."""
+        """Return the stored fingerprints of the models' versions. Deleted versions have an empty one."""
         rows = ModelVersion.objects.filter(
             model__registry=self.registry, model__gone_at=None, model__name__in=names
         ).values_list("model__name", "number", "fingerprint", "gone_at")
-        return {(name, number): "" if gone else print_ for name, number, print_, gone in rows}
+        return {
+            (name, number): "" if gone else fingerprint for name, number, fingerprint, gone in rows
+        }
 
-    # ── absences ────────────────────────────────────────────────────────────────────────────────
+    # ── deletions ───────────────────────────────────────────────────────────────────────────────
 
     def _absent_models(self, only: str | None = None) -> None:
-        listed = set(self.names)
+        remote_names = set(self.names)
         missing = [
             row
             for row in self._known_models()
-            if (row.name == only if only else row.name not in listed)
+            if (row.name == only if only else row.name not in remote_names)
             and belongs(row.name, self.registry.name_pattern)
         ]
         for row in self._asked_for(missing, len(missing)):
@@ -310,43 +320,47 @@ class Reconcile:
             and belongs(row.name, self.registry.name_pattern)
         ]
         missing = {
-            row: theirs
+            row: missing_numbers
             for row in rows
-            if (theirs := [n for n in numbers.get(row.pk, ()) if (row.name, n) not in self.seen])
+            if (
+                missing_numbers := [
+                    n for n in numbers.get(row.pk, ()) if (row.name, n) not in self.seen
+                ]
+            )
         }
         total, before = sum(map(len, missing.values())), 0
-        for row, theirs in missing.items():
-            asked = self._asked_for(theirs, total, before)
+        for row, missing_numbers in missing.items():
+            candidates = self._asked_for(missing_numbers, total, before)
             absent = [
                 number
-                for number in asked
+                for number in candidates
                 if self._is_gone(
                     f"{row.name} {number}", partial(self.client.version, row.name, number)
                 )
             ]
-            before += len(theirs)
+            before += len(missing_numbers)
             if absent:
                 row.registry = self.registry
                 note_versions_gone(row, absent, holder=self.holder, by=self.by)
                 self.gone += len(absent)
 
-    def _is_gone(self, what: str, ask: Callable[[], object]) -> bool:
-        """Ask for one thing by name. Where MLflow does not say, it stays, and the sentence names it."""
+    def _is_gone(self, label: str, fetch: Callable[[], object]) -> bool:
+        """Confirm a deletion by lookup. Hidden objects are kept and listed in the summary."""
         try:
-            return ask() is None
-        except NotShown as refusal:
-            self.hidden[what] = refusal.sentence
+            return fetch() is None
+        except NotShown as error:
+            self.hidden[label] = error.sentence
             return False
 
-    def _asked_for(self, things: Iterable[T], total: int, before: int = 0) -> Iterator[T]:
-        """Yield what MLflow is asked for by name, one by one; the lease is renewed meanwhile."""
-        for count, thing in enumerate(things, start=before + 1):
-            yield thing
+    def _asked_for(self, items: Iterable[T], total: int, before: int = 0) -> Iterator[T]:
+        """Yield the items, periodically reporting progress to renew the lease."""
+        for count, item in enumerate(items, start=before + 1):
+            yield item
             if count % SAY_EVERY == 0:
                 self._say(SyncPhase.ABSENCES, count, total)
 
     def _numbers_known(self, only: str | None) -> dict[int, list[int]]:
-        """Return the numbers of the versions that are there as far as is known, by model."""
+        """Return the numbers of imported, undeleted versions by model ID."""
         rows = ModelVersion.objects.filter(
             model__registry=self.registry, model__gone_at=None, gone_at=None
         )

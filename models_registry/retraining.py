@@ -1,4 +1,4 @@
-"""What a worker does with a retraining request: call its tool once, then look how far it is."""
+"""Process a retraining request: start the run once, then poll its status."""
 
 import time
 from collections.abc import Callable
@@ -30,7 +30,7 @@ Answer = TypeVar("Answer")
 
 
 def see_to(request_id: int) -> bool:
-    """Do what is next for the request; return whether this worker did anything."""
+    """Run the request's next step, and return whether this worker processed it."""
     holder = holder_name()
     request = steps.claim_retraining(request_id, holder=holder)
     if request is None:
@@ -44,24 +44,24 @@ def see_to(request_id: int) -> bool:
 
 def _see_to(request: RetrainingRequest, tool: Trigger, holder: str) -> None:
     try:
-        order = order_of(request)
-    except ToolRefused as refusal:
-        # Nothing was sent now; what an earlier worker sent stays to be looked for.
-        steps.note_no_answer(request, refusal.sentence, holder=holder)
+        job = order_of(request)
+    except ToolRefused as error:
+        # Nothing was sent in this attempt, but an earlier attempt may still need to be looked up.
+        steps.note_no_answer(request, error.sentence, holder=holder)
         return
     if request.triggered_at is not None:
-        _look(request, tool, order, holder)
+        _look(request, tool, job, holder)
     elif request.called_at is not None:
-        _find(request, tool, order, holder)
+        _find(request, tool, job, holder)
     else:
-        _begin(request, tool, order, holder)
+        _begin(request, tool, job, holder)
 
 
 def order_of(request: RetrainingRequest) -> Order:
-    """Return what the tool is asked for.
+    """Build the training job for a request.
 
     Raises:
-        ToolRefused: the secret cannot be read.
+        ToolRejected: The secret cannot be read.
     """
     trigger = request.trigger
     try:
@@ -80,16 +80,16 @@ def order_of(request: RetrainingRequest) -> Order:
 
 
 def _begin(
-    request: RetrainingRequest, tool: Trigger, order: Order, holder: str, *, is_first: bool = True
+    request: RetrainingRequest, tool: Trigger, job: Order, holder: str, *, is_first: bool = True
 ) -> None:
-    """Call the tool; ``is_first``: no earlier call can have begun anything."""
+    """Start the run. ``is_first`` means that no earlier call can have started one."""
     steps.note_call(request, holder=holder)
-    noted = time.monotonic()
+    recorded_at = time.monotonic()
     try:
-        _refuse_late(noted)
-        begun = _asked(tool, lambda: tool.begin(order))
-    except ToolRefused as refusal:
-        steps.fail_retraining(request, refusal.sentence, is_unsent=is_first, holder=holder)
+        _refuse_late(recorded_at)
+        run_ref = _asked(tool, lambda: tool.begin(job))
+    except ToolRefused as error:
+        steps.fail_retraining(request, error.sentence, is_unsent=is_first, holder=holder)
     except ToolAway as absence:
         steps.note_no_answer(
             request, absence.sentence, wait=absence.wait, is_unsent=is_first, holder=holder
@@ -97,80 +97,74 @@ def _begin(
     except ToolSilent as silence:
         steps.note_no_answer(request, silence.sentence, wait=silence.wait, holder=holder)
     else:
-        steps.note_begun(request, begun, looks=tool.looks, holder=holder)
+        steps.note_begun(request, run_ref, looks=tool.looks, holder=holder)
 
 
-def _refuse_late(noted: float) -> None:
-    """Stop a worker that slept since it wrote down its call: another may call by now.
+def _refuse_late(recorded_at: float) -> None:
+    """Stop a worker that stalled after recording its call, because another may have taken over.
 
     Raises:
-        LeaseLost: half of the lease is gone.
+        LeaseLost: Half of the lease has elapsed.
     """
-    if time.monotonic() - noted > settings.RETRAINING_LEASE_SECONDS / 2:
-        raise LeaseLost("The worker slept between writing down its call and making it.")
+    if time.monotonic() - recorded_at > settings.RETRAINING_LEASE_SECONDS / 2:
+        raise LeaseLost("The worker stalled between recording the call and making it.")
 
 
-def _find(request: RetrainingRequest, tool: Trigger, order: Order, holder: str) -> None:
-    """Look what became of a call that nobody saw the end of."""
-    found = _found(request, tool, order, holder)
-    if found is None:
+def _find(request: RetrainingRequest, tool: Trigger, job: Order, holder: str) -> None:
+    """Determine the outcome of an earlier call that has no recorded result."""
+    lookup = _found(request, tool, job, holder)
+    if lookup is None:
         return
-    if found.begun is not None:
-        steps.note_begun(request, found.begun, looks=tool.looks, holder=holder)
+    if lookup.begun is not None:
+        steps.note_begun(request, lookup.begun, looks=tool.looks, holder=holder)
         return
     called = request.called_at or timezone.now()
-    settled = called + timedelta(seconds=settings.RETRAINING_SETTLE_SECONDS)
-    if not tool.repeats and timezone.now() < settled:
-        sentence = (
-            f"Whether {tool.name} has begun it is looked at once more: what it began is not always to "
-            "be seen at once."
+    visible_by = called + timedelta(seconds=settings.RETRAINING_SETTLE_SECONDS)
+    if not tool.repeats and timezone.now() < visible_by:
+        message = (
+            f"Checking again shortly whether {tool.name} started the run. New runs can take time "
+            "to appear."
         )
-        steps.leave_alone(request, sentence, until=settled, holder=holder)
-    elif found.doubt:
-        steps.doubt(request, found.doubt, holder=holder)
+        steps.leave_alone(request, message, until=visible_by, holder=holder)
+    elif lookup.doubt:
+        steps.doubt(request, lookup.doubt, holder=holder)
     else:
-        # Who cannot be looked at has not said that there was nothing, only that it may be asked again.
-        _begin(request, tool, order, holder, is_first=tool.looks)
+        # A tool without polling only confirms that a retry is safe, not that no run started.
+        _begin(request, tool, job, holder, is_first=tool.looks)
 
 
-def _found(request: RetrainingRequest, tool: Trigger, order: Order, holder: str) -> Found | None:
+def _found(request: RetrainingRequest, tool: Trigger, job: Order, holder: str) -> Found | None:
     since = request.called_at or request.requested_at
     try:
-        return _asked(tool, lambda: tool.find(order, since))
-    except ToolRefused as refusal:
-        return Found(doubt=refusal.sentence)
+        return _asked(tool, lambda: tool.find(job, since))
+    except ToolRefused as error:
+        return Found(doubt=error.sentence)
     except (ToolAway, ToolSilent) as silence:
         steps.note_no_answer(request, silence.sentence, wait=silence.wait, holder=holder)
         return None
 
 
-def _look(request: RetrainingRequest, tool: Trigger, order: Order, holder: str) -> None:
-    begun = Begun(request.run_id, request.run_url)
+def _look(request: RetrainingRequest, tool: Trigger, job: Order, holder: str) -> None:
+    run_ref = Begun(request.run_id, request.run_url)
     try:
-        if not begun.run_id and tool.looks:
+        if not run_ref.run_id and tool.looks:
             since = request.called_at or request.requested_at
-            begun = _asked(tool, lambda: tool.find(order, since)).begun or begun
-        if not begun.run_id and tool.looks:
-            sentence = f"{tool.name} does not say which run it is; its version is waited for."
+            run_ref = _asked(tool, lambda: tool.find(job, since)).begun or run_ref
+        if not run_ref.run_id and tool.looks:
+            message = f"{tool.name} did not return a run ID. Waiting for the new version in MLflow."
             until = timezone.now() + timedelta(seconds=steps.LONGEST_PAUSE)
-            steps.leave_alone(request, sentence, until=until, holder=holder)
+            steps.leave_alone(request, message, until=until, holder=holder)
             return
-        seen = _asked(tool, lambda: tool.look(order, begun))
-    except (ToolRefused, ToolAway, ToolSilent) as silence:
-        steps.note_no_answer(request, silence.sentence, wait=silence.wait, holder=holder)
+        status = _asked(tool, lambda: tool.look(job, run_ref))
+    except (ToolRefused, ToolAway, ToolSilent) as error:
+        steps.note_no_answer(request, error.sentence, wait=error.wait, holder=holder)
         return
-    steps.note_seen(request, seen, looks=tool.looks, holder=holder)
+    steps.note_seen(request, status, looks=tool.looks, holder=holder)
 
 
-def _asked(tool: Trigger, ask: Callable[[], Answer]) -> Answer:
-    """Ask; what cannot be read in the answer is as good as none.
-
-    Raises:
-        ToolRefused, ToolAway, ToolSilent: as the tool does.
-    """
+def _asked(tool: Trigger, call: Callable[[], Answer]) -> Answer:
+    """Call the tool, converting errors from a malformed response to ``ToolOutcomeUnknown``."""
     try:
-        return ask()
+        return call()
     except (AttributeError, KeyError, TypeError, ValueError) as error:
-        raise ToolSilent(
-            f"{tool.name} answered with JSON of another form than it documents."
-        ) from error
+        raise ToolSilent(f"{tool.name} returned JSON in an unexpected format.") from error

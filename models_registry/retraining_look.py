@@ -1,4 +1,4 @@
-"""How retraining looks on pages: of one request, and of a model."""
+"""Presentation data for retraining requests on the request and model pages."""
 
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -41,7 +41,7 @@ _ENDED: Final = {_S.FAILED: "failed", _S.EXPIRED: "expired", _S.WITHDRAWN: "with
 
 @dataclass(frozen=True)
 class Badge:
-    """``components/badge.html``."""
+    """Context for ``components/badge.html``."""
 
     label: str
     tone: str
@@ -50,7 +50,7 @@ class Badge:
 
 @dataclass(frozen=True)
 class Phase:
-    """One place of ``components/phases.html``."""
+    """One step in ``components/phases.html``."""
 
     name: str
     state: str
@@ -66,11 +66,11 @@ class Shown:
 
 @dataclass(frozen=True)
 class Retraining:
-    """A model's retraining: what is called, what is open, what was.
+    """The retraining section of a model's page.
 
     Attributes:
-        newest: newest first; the first may be open.
-        cools_until: before then it is not trained again.
+        newest: Recent requests, newest first. The first may be open.
+        cools_until: When the cooldown ends.
     """
 
     model: RegisteredModel
@@ -87,24 +87,24 @@ class Retraining:
 
     @property
     def past(self) -> list[Shown]:
-        """Those that have ended."""
+        """The requests that have ended."""
         return self.newest[1:] if self.open else self.newest
 
     @property
     def asks(self) -> bool:
-        """Whether to offer the form."""
+        """Whether to show the request form."""
         is_possible = self.trigger is not None and self.trigger.is_active and not self.model.gone_at
-        in_time = self.cools_until is None or self.may_manage
-        return self.may_ask and is_possible and in_time and self.open is None
+        cooldown_allows = self.cools_until is None or self.may_manage
+        return self.may_ask and is_possible and cooldown_allows and self.open is None
 
     @property
     def phases(self) -> list[Phase]:
-        """How far the open one is."""
+        """The progress steps of the open request."""
         return phases_of(self.open.row) if self.open else []
 
 
 def retraining_of(model: RegisteredModel, permissions: ProjectPermissions) -> Retraining:
-    """Return a model's retraining; three queries."""
+    """Build a model's retraining section. Runs three queries."""
     rows = RetrainingRequest.objects.filter(model=model)
     newest = list(rows.select_related("requested_by", "version", "trigger")[:SHOWN])
     for row in newest:
@@ -124,26 +124,25 @@ def retraining_of(model: RegisteredModel, permissions: ProjectPermissions) -> Re
 
 
 def badge_of(row: RetrainingRequest) -> Badge:
-    """Return the badge of its state."""
     state = RetrainingState(row.state)
     return Badge(str(state.label), *_BADGES[state])
 
 
 def phases_of(row: RetrainingRequest) -> list[Phase]:
-    """Return the whole way, with what is done and where it ended."""
+    """Return the request's progress steps with their states."""
     state = RetrainingState(row.state)
-    names = ("Requested", f"Begun in {row.trigger.tool}", "Training", "Version back")
+    names = ("Requested", f"Started in {row.trigger.tool}", "Training", "Version registered")
     if state in _PHASES:
         states = _PHASES[state]
     elif row.triggered_at is None:
         states = ("done", _ENDED[state], "skipped", "skipped")
     else:
         states = ("done", "done", _ENDED[state], "skipped")
-    return [Phase(name, each) for name, each in zip(names, states, strict=True)]
+    return [Phase(name, step_state) for name, step_state in zip(names, states, strict=True)]
 
 
 def answered_by(version: ModelVersion, _caller: User) -> Section | None:
-    """Return which request a version answers, for its page; one query."""
+    """Return the version page section for the request that produced the version. Runs one query."""
     row = (
         RetrainingRequest.objects.filter(version=version)
         .select_related("requested_by", "model")

@@ -1,4 +1,4 @@
-"""What the actions about retraining share: who may, the row under its lock, its next state."""
+"""Permission checks, locking and state transitions shared by the retraining actions."""
 
 from django.db.models import QuerySet
 from django.utils import timezone
@@ -16,62 +16,57 @@ LONGEST_TEXT = 2000
 
 
 def require_asking(user: User, project: Project) -> None:
-    """Let those ask who may register versions, and those who run the project.
-
-    Raises:
-        NotPermitted: they are neither.
-        WrongMoment: the project is archived.
-    """
+    """Require ``register_artifact`` or ``manage_project`` in a project that is not archived."""
     check_in_use(project)
     if not allowed(user, Permission.MANAGE_PROJECT, project):
         require(Permission.REGISTER_ARTIFACT, user, project)
 
 
 def said(field: str, text: str, *, what: str) -> str:
-    """Return a text that must not be empty.
+    """Return the stripped text of a required field.
 
     Raises:
-        InvalidInput: it is, or it is too long; ``what`` says what is wanted.
+        InvalidInput: The text is empty or too long.
     """
-    plain = check_text(field, text, longest=LONGEST_TEXT).strip()
-    if not plain:
+    stripped = check_text(field, text, longest=LONGEST_TEXT).strip()
+    if not stripped:
         raise InvalidInput.of(field, what)
-    return plain
+    return stripped
 
 
 def locked_request(pk: int) -> RetrainingRequest:
-    """Return the request as it is now, locked until the transaction ends."""
+    """Reload the request and lock it until the transaction ends."""
     return locked_requests().get(pk=pk)
 
 
 def locked_requests() -> QuerySet[RetrainingRequest]:
-    """Return a query of requests that locks what it finds."""
+    """Return a queryset that locks the requests it selects."""
     rows = RetrainingRequest.objects.select_for_update(of=("self",), no_key=True)
     return rows.select_related("model__registry__project", "trigger")
 
 
 def leased_request(pk: int, holder: str) -> RetrainingRequest:
-    """Return the same, if this worker holds its lease and it has not ended.
+    """Lock and return an open request for the lease holder.
 
     Raises:
-        LeaseLost: another worker does, or it has.
+        LeaseLost: Another worker has the lease, or the request has ended.
     """
     row = locked_request(pk)
     if row.lease_holder != holder or not row.is_open:
-        raise LeaseLost(f"{row.label} is not {holder}'s any more.")
+        raise LeaseLost(f"{holder} no longer holds the lease on {row.label}.")
     return row
 
 
-def move(row: RetrainingRequest, verb: RetrainingVerb) -> None:
-    """Let the row be in the next state; unsaved.
+def move(row: RetrainingRequest, transition: RetrainingVerb) -> None:
+    """Apply a state transition without saving.
 
     Raises:
-        NotNow: the verb is refused in its present state.
+        InvalidRetrainingState: The transition is not allowed in the current state.
     """
-    state = after(row.state, verb)
+    state = after(row.state, transition)
     if state is None:
         raise NotNow(
-            f"{row.label} is {row.get_state_display().lower()}; one cannot {verb.label} it then."
+            f"Cannot {transition.label} {row.label} because its status is {row.get_state_display().lower()}."
         )
     row.state = state
     if not row.is_open:

@@ -1,7 +1,7 @@
-"""A version that says in MLflow which retraining request it answers. Called inside of an action.
+"""Link a model version to the retraining request in its MLflow tag. Call from inside an action.
 
-Who may write tags in MLflow may write this one, so it is a claim: it opens nothing, and the version needs
-approval like any other. What cannot be true is a finding.
+Anyone who can write tags in MLflow can set this one, so the link grants nothing and the version
+still needs approval. An invalid tag opens a finding.
 """
 
 from collections.abc import Mapping
@@ -19,34 +19,34 @@ from models_registry.retraining_rules import locked_requests, move
 from models_registry.states import RetrainingState, RetrainingVerb
 
 MARGIN: Final = timedelta(minutes=5)
-"""By which MLflow's clock may be behind ours."""
+"""How far MLflow's clock may lag behind Gatehouse's."""
 _SHOWN: Final = 80
 _BEGINS: Final = "gatehouse-"
 
 
 def claim_of(version: ModelVersion) -> str:
-    """Return which request the version says it answers: by its own tag, else by its run's."""
+    """Return the request ID from the version's tags, or else from its run's tags."""
     return _tag(version.tags) or _tag(version.run_tags)
 
 
 def link(version: ModelVersion, *, by: User) -> None:
-    """Link the version with the request that it names and end that; or say why it is not linked."""
-    said = claim_of(version)
-    if not said:
+    """Link the version to its tagged request and complete the request, or open a finding."""
+    tag = claim_of(version)
+    if not tag:
         return
-    request = _request(said)
+    request = _request(tag)
     if request is not None and request.version_id == version.pk:
         return
-    why = _why_not(version, request)
-    if why or request is None:
+    reason = _why_not(version, request)
+    if reason or request is None:
         find(
             version.model,
             FindingKind.FALSE_CLAIM,
-            f"{version} says in MLflow that it answers the retraining request {said[:_SHOWN]}, but {why} "
-            "It is not linked with it.",
+            f"{version} is tagged in MLflow with retraining request {tag[:_SHOWN]}, but {reason} "
+            "The version was not linked.",
             by=by,
             version=version,
-            said=said[:_SHOWN],
+            said=tag[:_SHOWN],
         )
         return
     move(request, RetrainingVerb.RETURN)
@@ -66,24 +66,24 @@ def _tag(tags: Mapping[str, Any]) -> str:
     return str(tags.get(RETRAINING_TAG) or "").strip()
 
 
-def _request(said: str) -> RetrainingRequest | None:
+def _request(tag: str) -> RetrainingRequest | None:
     try:
-        key = UUID(said.removeprefix(_BEGINS))
+        key = UUID(tag.removeprefix(_BEGINS))
     except ValueError:
         return None
     return locked_requests().filter(key=key).first()
 
 
 def _why_not(version: ModelVersion, request: RetrainingRequest | None) -> str:
-    """Return what cannot be true; empty if all may be."""
+    """Return why the version cannot be linked to the request, or an empty string."""
     if request is None:
-        return "there is none of that id."
+        return "no request has that ID."
     if request.model_id != version.model_id:
-        return "that is not for this model."
+        return "that request is for another model."
     if request.state == RetrainingState.RETURNED:
-        return f"{request.label} was answered by another version before."
+        return f"{request.label} is already linked to another version."
     if request.state == RetrainingState.WITHDRAWN:
         return f"{request.label} was withdrawn."
     if version.registered_at and version.registered_at < request.requested_at - MARGIN:
-        return f"it was registered before {request.label} was made."
+        return f"the version was registered before {request.label} was created."
     return ""

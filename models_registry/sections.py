@@ -1,7 +1,7 @@
-"""What others say about a model version on its page; settings.MODEL_VERSION_SECTIONS names them.
+"""Extra sections for the model version page, listed in settings.MODEL_VERSION_SECTIONS.
 
-Each is a function ``(version, caller) -> Section | None``, called while the page is put together. It
-reads with a constant number of queries; None leaves it out.
+Each entry is a function ``(version, caller) -> Section | None`` that runs a constant number of
+queries. None omits the section.
 """
 
 from collections.abc import Callable, Mapping
@@ -17,11 +17,11 @@ from models_registry.models import ModelVersion
 
 @dataclass(frozen=True)
 class Section:
-    """A part of the page.
+    """A section of the model version page.
 
     Attributes:
-        template: draws one ``<section>``; gets ``section``, which is ``context``, and ``csrf_token``.
-        context: what it needs.
+        template: Renders one ``<section>``. Receives ``section`` and ``csrf_token``.
+        context: The value of ``section`` in the template.
     """
 
     template: str
@@ -32,7 +32,7 @@ Source = Callable[[ModelVersion, User], Section | None]
 
 
 def sections_of(version: ModelVersion, caller: User) -> list[Section]:
-    """Return the parts in the order of the settings."""
+    """Return the version's sections in the configured order."""
     sources = [cast("Source", import_string(path)) for path in settings.MODEL_VERSION_SECTIONS]
-    found = [source(version, caller) for source in sources]
-    return [section for section in found if section is not None]
+    sections = [source(version, caller) for source in sources]
+    return [section for section in sections if section is not None]

@@ -1,4 +1,4 @@
-"""What the portal keeps of a model version at intake, from what MLflow says of it and of its run."""
+"""Build the snapshot of a model version and its run that is stored at import."""
 
 import hashlib
 from collections.abc import Mapping, Sequence
@@ -14,9 +14,9 @@ Metric = dict[str, Any]
 
 _DATA: Final = frozenset({"dataset", "dataset_digest"})
 MOST_PAIRS: Final = 2000
-"""Parameters, tags or metrics of one version; the rest is left out, and a remark says so."""
+"""Limit on a version's parameters, tags or metrics. The rest are dropped with a warning."""
 LONGEST_VALUE: Final = 5000
-# Large, and of no use: every file of every logged model, and the whole difference of a working copy.
+# Large tags that are not needed: the history of logged models and the working copy diff.
 _LEFT_OUT: Final = frozenset({"mlflow.log-model.history", "mlflow.source.git.diff"})
 _GIT: Final = "mlflow.source.git."
 _TRUE: Final = frozenset({"true", "1", "yes"})
@@ -26,31 +26,31 @@ _KEPT: Final = (
     "run_status", "run_tags", "parameters", "metrics", "datasets", "git_commit", "git_branch",
     "git_repository", "git_dirty", "trained_by", "registered_by",
 )  # fmt: skip
-"""What the snapshot's digest is over; live fields and the files are not in it."""
+"""The fields that the snapshot digest covers. Excludes live fields and files."""
 
 
-def version_row(model: RegisteredModel, seen: VersionSeen, run: RunSeen | None) -> ModelVersion:
-    """Return a new row with the whole snapshot but for the files; unsaved."""
-    row = ModelVersion(model=model, number=seen.number)
-    follow(row, seen)
-    row.registered_at = seen.created_at
-    row.source, row.run_id, row.run_link = seen.source, seen.run_id[:100], seen.run_link
-    row.mlflow_model_id = (seen.model_id or _model_in(seen.source))[:100]
-    row.registered_by = seen.registered_by[:254]
+def version_row(model: RegisteredModel, remote: VersionSeen, run: RunSeen | None) -> ModelVersion:
+    """Return an unsaved version with the full snapshot except for its files."""
+    row = ModelVersion(model=model, number=remote.number)
+    follow(row, remote)
+    row.registered_at = remote.created_at
+    row.source, row.run_id, row.run_link = remote.source, remote.run_id[:100], remote.run_link
+    row.mlflow_model_id = (remote.model_id or _model_in(remote.source))[:100]
+    row.registered_by = remote.registered_by[:254]
     keep_run(row, run)
     return row
 
 
-def follow(row: ModelVersion, seen: VersionSeen) -> None:
-    """Let the live fields say what MLflow says now."""
-    row.status, row.stage = seen.status[:40], seen.stage[:40]
-    row.description = seen.description
-    row.tags = _bounded(seen.tags, "tags", [])
-    row.fingerprint = seen.fingerprint
+def follow(row: ModelVersion, remote: VersionSeen) -> None:
+    """Copy the current values from MLflow to the live fields."""
+    row.status, row.stage = remote.status[:40], remote.stage[:40]
+    row.description = remote.description
+    row.tags = _bounded(remote.tags, "tags", [])
+    row.fingerprint = remote.fingerprint
 
 
 def keep_run(row: ModelVersion, run: RunSeen | None) -> None:
-    """Write what MLflow says of the run into an unsaved row, or one whose intake is not complete."""
+    """Copy the run data to a version that is unsaved or not yet fully imported."""
     remarks: list[str] = []
     if run is None:
         remarks.append(_no_run(row.run_id))
@@ -58,34 +58,38 @@ def keep_run(row: ModelVersion, run: RunSeen | None) -> None:
         _keep(row, run, remarks)
     if not row.registered_by:
         remarks.append(
-            "MLflow does not say who registered the version, since nobody signs in there; who trained "
-            "it stands for both."
+            "MLflow does not record who registered this version because it has no "
+            "authentication. The user who trained it is treated as its only author."
         )
     row.remarks = remarks
     row.snapshot_digest = digest_of(row)
 
 
 def add_measured(row: ModelVersion, logged: Sequence[Metric], remark: str = "") -> None:
-    """Add what MLflow 3 knows of the model itself to what the version's run says, which stays as it is.
+    """Merge an MLflow 3 logged model's metrics into the version's metrics.
 
-    The run's own values get the data that they were measured on. Of other runs, such as an evaluation's, the
-    last value of each metric on each data set is added, with the run.
+    The run's own metrics keep their values and gain their dataset. For other runs, such as
+    evaluations, the latest value per metric and dataset is added with the run ID.
 
     Args:
-        logged: from ``ModelRegistry.logged_metrics``.
-        remark: why nothing is known of them, if it is so.
+        logged: The result of ``ModelRegistry.logged_metrics``.
+        remark: A warning, if the metrics could not be fetched.
     """
-    own = {_when(each): each for each in logged if each["run"] == row.run_id}
+    own = {_when(entry): entry for entry in logged if entry["run"] == row.run_id}
     for metric in row.metrics:
         metric |= {
             name: own[_when(metric)][name] for name in _DATA & own.get(_when(metric), {}).keys()
         }
     last: dict[tuple[str, ...], Metric] = {}
-    for each in sorted(logged, key=lambda each: (each["step"], each["at"])):
-        if each["run"] != row.run_id:
-            said = (each["key"], each["run"], *(str(each.get(name, "")) for name in sorted(_DATA)))
-            last[said] = each
-    others = sorted(last.values(), key=lambda each: (each["key"], -each["at"], each["run"]))
+    for entry in sorted(logged, key=lambda entry: (entry["step"], entry["at"])):
+        if entry["run"] != row.run_id:
+            series_key = (
+                entry["key"],
+                entry["run"],
+                *(str(entry.get(name, "")) for name in sorted(_DATA)),
+            )
+            last[series_key] = entry
+    others = sorted(last.values(), key=lambda entry: (entry["key"], -entry["at"], entry["run"]))
     remarks = list(row.remarks)
     row.metrics = _first([*row.metrics, *others], "metrics", remarks)
     row.remarks = [*remarks, remark] if remark else remarks
@@ -98,8 +102,8 @@ def _when(metric: Metric) -> tuple[str, int, int]:
 
 def digest_of(row: ModelVersion) -> str:
     """Return the digest of the snapshot: SHA-256 of its JSON with sorted keys."""
-    said = {name: getattr(row, name) for name in _KEPT}
-    return f"sha256:{hashlib.sha256(orjson.dumps(said, option=orjson.OPT_SORT_KEYS)).hexdigest()}"
+    fields = {name: getattr(row, name) for name in _KEPT}
+    return f"sha256:{hashlib.sha256(orjson.dumps(fields, option=orjson.OPT_SORT_KEYS)).hexdigest()}"
 
 
 def _keep(row: ModelVersion, run: RunSeen, remarks: list[str]) -> None:
@@ -110,7 +114,9 @@ def _keep(row: ModelVersion, run: RunSeen, remarks: list[str]) -> None:
         {key: value for key, value in tags.items() if key not in _LEFT_OUT}, "run tags", remarks
     )
     row.parameters = _bounded(run.parameters, "parameters", remarks)
-    row.metrics = _first(sorted(run.metrics, key=lambda each: str(each["key"])), "metrics", remarks)
+    row.metrics = _first(
+        sorted(run.metrics, key=lambda entry: str(entry["key"])), "metrics", remarks
+    )
     row.datasets = _first(run.datasets, "datasets", remarks)
     row.git_commit = tags.get(f"{_GIT}commit", "")[:64]
     row.git_branch = tags.get(f"{_GIT}branch", "")[:255]
@@ -119,36 +125,36 @@ def _keep(row: ModelVersion, run: RunSeen, remarks: list[str]) -> None:
     row.trained_by = run.user[:254]
 
 
-def _bounded(values: Mapping[str, str], what: str, remarks: list[str]) -> dict[str, str]:
-    kept = dict(sorted(values.items())[:MOST_PAIRS])
-    if len(kept) < len(values):
-        remarks.append(f"Only the first {MOST_PAIRS} of {len(values)} {what} are kept.")
-    long = [key for key, value in kept.items() if len(value) > LONGEST_VALUE]
+def _bounded(values: Mapping[str, str], label: str, remarks: list[str]) -> dict[str, str]:
+    limited = dict(sorted(values.items())[:MOST_PAIRS])
+    if len(limited) < len(values):
+        remarks.append(f"Only the first {MOST_PAIRS} of {len(values)} {label} are kept.")
+    long = [key for key, value in limited.items() if len(value) > LONGEST_VALUE]
     if long:
-        remarks.append(f"{len(long)} of the {what} are kept with {LONGEST_VALUE} characters only.")
-    return {key: value[:LONGEST_VALUE] for key, value in kept.items()}
+        remarks.append(f"{len(long)} of the {label} were truncated to {LONGEST_VALUE} characters.")
+    return {key: value[:LONGEST_VALUE] for key, value in limited.items()}
 
 
-def _first(rows: Sequence[dict[str, Any]], what: str, remarks: list[str]) -> list[dict[str, Any]]:
+def _first(rows: Sequence[dict[str, Any]], label: str, remarks: list[str]) -> list[dict[str, Any]]:
     if len(rows) > MOST_PAIRS:
-        remarks.append(f"Only the first {MOST_PAIRS} of {len(rows)} {what} are kept.")
+        remarks.append(f"Only the first {MOST_PAIRS} of {len(rows)} {label} are kept.")
     return list(rows[:MOST_PAIRS])
 
 
 def _no_run(run_id: str) -> str:
     if run_id:
         return (
-            f"MLflow shows no run {run_id}: it was deleted, or the registry's account may not read its "
-            "experiment. So nothing is known of parameters, metrics and data."
+            f"Run {run_id} was deleted in MLflow, or the registry's account cannot read its "
+            "experiment. Parameters, metrics and datasets are unavailable."
         )
-    return "It was registered without a run, so nothing is known of parameters, metrics and data."
+    return "This version was registered without a run, so parameters, metrics and datasets are unavailable."
 
 
-def _truth(said: str) -> bool | None:
-    word = said.strip().lower()
+def _truth(value: str) -> bool | None:
+    word = value.strip().lower()
     return True if word in _TRUE else False if word in _FALSE else None
 
 
 def _model_in(source: str) -> str:
-    found = source.removeprefix("models:/")
-    return found if found != source and found.startswith("m-") else ""
+    model_id = source.removeprefix("models:/")
+    return model_id if model_id != source and model_id.startswith("m-") else ""

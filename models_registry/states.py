@@ -1,4 +1,4 @@
-"""The life cycle of a retraining request, as data.
+"""The state machine of a retraining request.
 
 ::
 
@@ -6,11 +6,10 @@
         ↑  ↘        ↑    ↘         │
         │   unclear ┘     └────────┼→ failed · expired · withdrawn
         └──────┘                   │       ↓
-                                   └─  returned, if the version comes late all the same
+                                   └─  returned, if the version arrives late
 
-``unclear`` waits for a person: the call may or may not have begun a training, and the tool cannot tell. A
-version that comes back ends everything but ``withdrawn``. What is not in the table is refused, and a
-test walks the table's complement.
+``unclear`` needs manual verification, because the tool cannot confirm whether a run started. A new
+version completes any request that was not withdrawn. Transitions missing from the table are rejected.
 """
 
 from typing import Final
@@ -19,22 +18,22 @@ from django.db.models import TextChoices
 
 
 class RetrainingState(TextChoices):
-    """Where a retraining request stands."""
+    """The status of a retraining request."""
 
     REQUESTED = "requested", "Requested"
-    UNCLEAR = "unclear", "Somebody must look"
+    UNCLEAR = "unclear", "Needs verification"
     TRIGGERED = "triggered", "Triggered"
     RUNNING = "running", "Training"
-    RETURNED = "returned", "Returned"
+    RETURNED = "returned", "Completed"
     FAILED = "failed", "Failed"
     EXPIRED = "expired", "Expired"
     WITHDRAWN = "withdrawn", "Withdrawn"
 
 
 class RetrainingVerb(TextChoices):
-    """What can happen to it."""
+    """The transitions of a retraining request."""
 
-    CALL_AGAIN = "call_again", "call again"
+    CALL_AGAIN = "call_again", "retry"
     DOUBT = "doubt", "doubt"
     TRIGGER = "trigger", "trigger"
     RUN = "run", "run"
@@ -47,7 +46,7 @@ class RetrainingVerb(TextChoices):
 _S, _V = RetrainingState, RetrainingVerb
 
 OPEN: Final = (_S.REQUESTED, _S.UNCLEAR, _S.TRIGGERED, _S.RUNNING)
-"""A model has at most one of these."""
+"""A model has at most one request in these states."""
 
 TRANSITIONS: Final[dict[tuple[RetrainingState, RetrainingVerb], RetrainingState]] = {
     (_S.REQUESTED, _V.TRIGGER): _S.TRIGGERED,
@@ -64,6 +63,6 @@ TRANSITIONS: Final[dict[tuple[RetrainingState, RetrainingVerb], RetrainingState]
 }
 
 
-def after(state: str, verb: RetrainingVerb) -> RetrainingState | None:
-    """Return the state that follows; None when the verb is refused there."""
-    return TRANSITIONS.get((RetrainingState(state), verb))
+def after(state: str, transition: RetrainingVerb) -> RetrainingState | None:
+    """Return the next state, or None if the transition is not allowed."""
+    return TRANSITIONS.get((RetrainingState(state), transition))

@@ -1,4 +1,4 @@
-"""What workers do for the models registry: find, call, decide nothing."""
+"""Celery tasks for model registries and retraining."""
 
 from celery import shared_task
 
@@ -30,19 +30,19 @@ REGISTRIES = "registries"
 
 @shared_task(name=SYNC)
 def sync(registry_id: int) -> None:
-    """Compare everything in a registry. A repeated message does no harm: one worker holds the lease."""
+    """Sync a registry. The lease makes duplicate messages harmless."""
     call_outside(REGISTRIES, work.sync, registry_id)
 
 
 @shared_task(name=LOOK_AT_HINTS)
 def look_at_hints(registry_id: int) -> None:
-    """Look at the models that webhooks named."""
+    """Sync the models that webhooks reported."""
     call_outside(REGISTRIES, work.look_at_hints, registry_id)
 
 
 @shared_task(name=CONFIRM)
 def confirm(version_id: int) -> None:
-    """Ask MLflow once more for a version that it had something else in the place of."""
+    """Recheck a version that did not match MLflow."""
     call_outside(
         REGISTRIES, lambda pk: last_look.confirm(ModelVersion.objects.filter(pk=pk)), version_id
     )
@@ -50,25 +50,25 @@ def confirm(version_id: int) -> None:
 
 @shared_task(name=READ_FILES)
 def read_files(registry_id: int) -> None:
-    """Complete the intake of versions whose digest is not known yet, a portion at a time."""
+    """Read the files of a batch of versions to complete their import."""
     call_outside(REGISTRIES, work.read_some_files, registry_id)
 
 
 @shared_task(name=SET_ALIASES)
 def set_aliases(registry_id: int) -> None:
-    """Set aliases that verified deployments ordered."""
+    """Apply the pending alias updates."""
     call_outside(REGISTRIES, work.set_waiting_aliases, registry_id)
 
 
 @shared_task(name=SEE_TO_RETRAINING)
 def see_to_retraining(request_id: int) -> None:
-    """See to a retraining request. A repeated message does no harm: one worker holds the lease."""
+    """Process a retraining request. The lease makes duplicate messages harmless."""
     call_outside("retraining", retraining.see_to, request_id)
 
 
 @shared_task(name="models_registry.sweep_retraining", soft_time_limit=60)
 def sweep_retraining() -> None:
-    """Find requests that no worker is busy with, and those whose time is over."""
+    """Expire overdue retraining requests and enqueue due ones."""
     with coming_from(Origin("worker")):
         for request_id in RetrainingRequest.objects.overdue().values_list("pk", flat=True):
             expire_retraining(request_id, by=the_portal())
@@ -78,7 +78,7 @@ def sweep_retraining() -> None:
 
 @shared_task(name="models_registry.sweep", soft_time_limit=60)
 def sweep() -> None:
-    """Find what no worker is busy with: due comparisons, lost nudges, and those that are to be repeated."""
+    """Enqueue due syncs, retries and work whose message was lost."""
     for registry_id in Registry.objects.due().values_list("pk", flat=True):
         nudge_sync(registry_id)
     active = Registry.objects.read().values("pk")
@@ -93,7 +93,7 @@ def sweep() -> None:
         AliasOrder.objects.waiting().values_list("model__registry_id", flat=True)
     ):
         nudge_alias_orders(registry_id)
-    doubted = ModelVersion.objects.in_doubt().filter(model__registry__in=active)
-    for version_id in doubted.order_by("confirmed_at").values_list("pk", flat=True)[:20]:
+    mismatched = ModelVersion.objects.in_doubt().filter(model__registry__in=active)
+    for version_id in mismatched.order_by("confirmed_at").values_list("pk", flat=True)[:20]:
         nudge_confirmation(version_id)
     forget_deliveries()

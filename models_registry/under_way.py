@@ -1,4 +1,4 @@
-"""What accounts and tokens set in motion here: requests to train a model again."""
+"""Report the open retraining requests of an account or token when its access is removed."""
 
 from functools import partial
 
@@ -14,7 +14,7 @@ from models_registry.states import RetrainingVerb
 
 
 def retraining_of(cause: Cause) -> list[UnderWay]:
-    """Return the open requests that the cause made; one query."""
+    """Return the open requests that the account or token created. Runs one query."""
     rows = (
         RetrainingRequest.objects.open()
         .filter(opened_by(cause, stream="retraining-request/"), requested_by=cause.account)
@@ -35,7 +35,7 @@ def retraining_of(cause: Cause) -> list[UnderWay]:
 
 
 def _has_begun(row: RetrainingRequest) -> bool:
-    """Return whether the tool was told, or may have been."""
+    """Return whether the tool may have been called."""
     return row.called_at is not None
 
 
@@ -44,7 +44,7 @@ def _withdraw(pk: int, *, why: str, by: User) -> bool:
     if not row.is_open or _has_begun(row):
         return False
     move(row, RetrainingVerb.WITHDRAW)
-    row.sentence = f"It was withdrawn, since {why}."
+    row.sentence = f"The request was withdrawn because {why}."
     row.save()
     record(
         RetrainingEvent.WITHDRAWN,

@@ -1,4 +1,4 @@
-"""Pages of the app."""
+"""Page routes of the model registry app."""
 
 from django.urls import URLPattern, URLResolver, path
 

@@ -1,7 +1,7 @@
-"""MLflow's webhook deliveries: who signed them, how old they are, and which model they hint at.
+"""Verify and parse MLflow webhook deliveries.
 
-The headers are MLflow's own, in the manner of Standard Webhooks: ``X-MLflow-Signature`` is ``v1,`` and the
-base64 of HMAC-SHA256 over ``delivery id.timestamp.body``, with the secret's own bytes as the key.
+MLflow uses its own headers, modeled on Standard Webhooks. ``X-MLflow-Signature`` is ``v1,``
+followed by the base64 HMAC-SHA256 of ``delivery id.timestamp.body``, keyed with the raw secret.
 """
 
 import base64
@@ -17,9 +17,9 @@ from models_registry.errors import WebhookRefused
 from models_registry.models import Registry
 
 OLDEST: Final = 600
-"""Seconds. MLflow signs once and repeats for minutes with the same time stamp."""
+"""MLflow signs once and retries for minutes with the same timestamp."""
 NEWEST: Final = 60
-"""Seconds that another machine's clock may be ahead."""
+"""How far the sender's clock may be ahead."""
 LARGEST: Final = 256 * 1024
 LONGEST_ID: Final = 100
 LONGEST_TIME: Final = 15
@@ -32,42 +32,45 @@ _EXAMPLE: Final = "example_model"
 
 @dataclass(frozen=True)
 class Delivery:
-    """A delivery whose signature is good."""
+    """A webhook delivery with a valid signature."""
 
     id: str
     entity: str
     action: str
     model: str
-    """The model to look at; empty when it is about something else, or a test."""
+    """The model to sync. Empty for test deliveries and other entities."""
 
 
 def delivery_of(headers: Mapping[str, str], body: bytes, secret: str) -> Delivery:
-    """Return the delivery that the bytes are.
+    """Verify and parse a delivery.
 
     Args:
-        headers: with names in any case, as Django's ``request.headers``.
+        headers: A case-insensitive mapping, such as ``request.headers``.
 
     Raises:
-        WebhookRefused: a header is missing, the signature is another's, the time is not now, or the body
-            is no delivery.
+        WebhookRejected: A header is missing, or the signature, timestamp or body is invalid.
     """
     delivery_id = headers.get("X-MLflow-Delivery-Id", "")
     timestamp = headers.get("X-MLflow-Timestamp", "")
-    given = headers.get("X-MLflow-Signature", "")
-    if not (0 < len(delivery_id) <= LONGEST_ID and delivery_id.isascii()) or not given:
+    received_signature = headers.get("X-MLflow-Signature", "")
+    if not (0 < len(delivery_id) <= LONGEST_ID and delivery_id.isascii()) or not received_signature:
         raise WebhookRefused(
-            "A delivery has the headers X-MLflow-Delivery-Id, X-MLflow-Timestamp and "
-            "X-MLflow-Signature; MLflow signs when the webhook has a secret."
+            "The headers X-MLflow-Delivery-Id, X-MLflow-Timestamp and X-MLflow-Signature are "
+            "required. Set a secret on the webhook in MLflow so that it signs deliveries."
         )
-    if not hmac.compare_digest(signature(secret, delivery_id, timestamp, body), given.encode()):
-        raise WebhookRefused("The signature does not fit the body and the registry's secret.")
+    if not hmac.compare_digest(
+        signature(secret, delivery_id, timestamp, body), received_signature.encode()
+    ):
+        raise WebhookRefused(
+            "Invalid signature. Check that MLflow and the registry use the same webhook secret."
+        )
     _refuse_age(timestamp)
     return _read(delivery_id, body)
 
 
-def address_of(registry: Registry, portal: str) -> str:
-    """Return the address that the registry's webhooks call."""
-    return f"{portal}/api/v1/mlflow-webhooks/{registry.webhook_key}/"
+def address_of(registry: Registry, base_url: str) -> str:
+    """Return the registry's webhook URL."""
+    return f"{base_url}/api/v1/mlflow-webhooks/{registry.webhook_key}/"
 
 
 def signature(secret: str, delivery_id: str, timestamp: str, body: bytes) -> bytes:
@@ -78,11 +81,11 @@ def signature(secret: str, delivery_id: str, timestamp: str, body: bytes) -> byt
 
 def _refuse_age(timestamp: str) -> None:
     if not (timestamp.isascii() and timestamp.isdigit() and len(timestamp) <= LONGEST_TIME):
-        raise WebhookRefused("The time stamp is no number of seconds.")
+        raise WebhookRefused("The timestamp must be a Unix time in seconds.")
     age = timezone.now().timestamp() - int(timestamp)
     if not -NEWEST <= age <= OLDEST:
         raise WebhookRefused(
-            f"The delivery was signed {round(age)} seconds ago; at most {OLDEST} are taken."
+            f"The delivery was signed {round(age)} seconds ago. The maximum age is {OLDEST} seconds."
         )
 
 
@@ -92,19 +95,24 @@ def _read(delivery_id: str, body: bytes) -> Delivery:
     except orjson.JSONDecodeError as error:
         raise WebhookRefused("The body is not JSON.") from error
     if not isinstance(document, dict) or not isinstance(document.get("data"), dict):
-        raise WebhookRefused("The body is no delivery: it has no data.")
+        raise WebhookRefused("The body must be a JSON object with a data field.")
     entity, action = str(document.get("entity"))[:60], str(document.get("action"))[:60]
-    said = document["data"]
-    name = said.get("name")
-    is_ours = entity in ENTITIES and isinstance(name, str) and 0 < len(name) <= LONGEST_NAME
-    model = name if is_ours and "\x00" not in name and not _is_test(said) else ""
+    payload = document["data"]
+    name = payload.get("name")
+    is_model_event = entity in ENTITIES and isinstance(name, str) and 0 < len(name) <= LONGEST_NAME
+    model = name if is_model_event and "\x00" not in name and not _is_test(payload) else ""
     return Delivery(delivery_id, entity, action, model)
 
 
-def _is_test(said: Mapping[str, Any]) -> bool:
-    """Return whether these are the examples that MLflow sends when somebody tests a webhook."""
-    if said.get("name") != _EXAMPLE:
+def _is_test(payload: Mapping[str, Any]) -> bool:
+    """Return whether this is the example payload that MLflow sends to test a webhook."""
+    if payload.get("name") != _EXAMPLE:
         return False
-    words = [said.get("source"), said.get("key"), said.get("alias"), said.get("description")]
-    known = ("models:/123", "example_key", "example_alias", "An example registered model")
-    return any(word in known for word in words if word)
+    values = [
+        payload.get("source"),
+        payload.get("key"),
+        payload.get("alias"),
+        payload.get("description"),
+    ]
+    examples = ("models:/123", "example_key", "example_alias", "An example registered model")
+    return any(value in examples for value in values if value)

@@ -1,4 +1,4 @@
-"""What a worker does with a registry: read it under its lease, read model files, set aliases."""
+"""Background jobs for a registry: sync it, read model files and set aliases."""
 
 import math
 import os
@@ -40,43 +40,43 @@ from models_registry.reconcile import Reconcile, Tell, in_silence
 
 RENEW_SECONDS = 30
 PORTION_SECONDS = 2.0
-"""So long a worker reads files at a stretch: then whatever else waits has its turn."""
+"""How long a worker reads files before yielding to other tasks."""
 MARK_SECONDS = 60
-"""After so long nobody waits any more for a worker that died while it read files."""
+"""Expiry of the file scan's cache lock, in case its worker crashes."""
 TRIES_OF_A_STORE = 4
-"""So often in a row MLflow may fail to read files of a store that it perhaps has no access to."""
+"""Consecutive failures before giving up on an external store that MLflow may not have access to."""
 _UNFINISHED = frozenset({"RUNNING", "SCHEDULED"})
 _NOT_READ_YET = "MLflow cannot read the files itself:"
 
 
 class Connect(Protocol):
-    """What settings.MODEL_REGISTRY_CLIENT names."""
+    """The type of the factory named in settings.MODEL_REGISTRY_CLIENT."""
 
     def __call__(self, tracking_url: str, secret: str) -> ModelRegistry:
-        """Return the registry at the address."""
+        """Return a client for the tracking server."""
 
 
 def connect(registry: Registry) -> ModelRegistry:
-    """Return the client of a registry.
+    """Return a client for the registry.
 
     Raises:
-        RegistryRefused: its secret cannot be read.
+        RegistryRejected: The secret cannot be read.
     """
-    opened = cast("Connect", import_string(settings.MODEL_REGISTRY_CLIENT))
-    return opened(registry.tracking_url, load_registry_secret(registry, "credentials"))
+    factory = cast("Connect", import_string(settings.MODEL_REGISTRY_CLIENT))
+    return factory(registry.tracking_url, load_registry_secret(registry, "credentials"))
 
 
 def holder_name() -> str:
-    """Return a name for this worker's lease that no other run has."""
+    """Return a unique lease holder name for this run."""
     return unique_holder(f"{socket.gethostname()[:60]}/{os.getpid()}")
 
 
 def sync(registry_id: int, *, every_answer: bool = False, tell: Tell = in_silence) -> bool:
-    """Compare a registry; return whether this worker did (another may be at it).
+    """Sync a registry. Return False if it is disabled or another worker has the lease.
 
     Args:
-        every_answer: parse answers too that are the same bytes as the last time.
-        tell: hears how far it is.
+        every_answer: Also parse responses that have not changed since the last sync.
+        tell: Receives progress updates.
     """
     holder, by = holder_name(), the_portal()
     registry = lease.claim(registry_id, holder=holder)
@@ -95,15 +95,15 @@ def sync(registry_id: int, *, every_answer: bool = False, tell: Tell = in_silenc
 
 
 def _compare(registry: Registry, holder: str, by: User, *, every_answer: bool, tell: Tell) -> None:
-    client, known = connect(registry), registry.sync
-    before = [] if every_answer else known.pages.get("versions", [])
+    client, last_sync = connect(registry), registry.sync
+    previous_pages = [] if every_answer else last_sync.pages.get("versions", [])
 
     def look_at_hints() -> None:
         for name in take_hints(registry, holder=holder):
             Reconcile(registry, client, holder, by).of_model(name)
 
     run = Reconcile(registry, client, holder, by, between=look_at_hints, tell=tell)
-    run.everything(pages_before=before, about=known.versions_seen)
+    run.everything(pages_before=previous_pages, about=last_sync.versions_seen)
     look_at_hints()
     lease.succeed(
         registry,
@@ -116,7 +116,7 @@ def _compare(registry: Registry, holder: str, by: User, *, every_answer: bool, t
 
 
 def look_at_hints(registry_id: int) -> bool:
-    """Look at the models that webhooks named; return whether this worker did."""
+    """Sync the models that webhooks reported, and return whether this worker had the lease."""
     holder, by = holder_name(), the_portal()
     registry = lease.claim(registry_id, holder=holder)
     if registry is None:
@@ -139,35 +139,35 @@ def look_at_hints(registry_id: int) -> bool:
 
 
 def nudge_missed_hints(registry_id: int) -> None:
-    """Let a worker look at hints that came between our last look and the end of our lease.
+    """Enqueue hints that arrived just before the lease was released.
 
-    Who was nudged by such a hint found the registry taken and went away.
+    Their own tasks found the registry leased and exited.
     """
     if Hint.objects.filter(registry=registry_id).exists():
         nudge_hints(registry_id)
 
 
-def _fail(registry: Registry, sentence: str, result: SyncResult, holder: str, by: User) -> None:
+def _fail(registry: Registry, message: str, result: SyncResult, holder: str, by: User) -> None:
     try:
-        lease.fail(registry, sentence, result=result, holder=holder, by=by)
+        lease.fail(registry, message, result=result, holder=holder, by=by)
     except LeaseLost:
         return
 
 
 def read_some_files(registry_id: int) -> None:
-    """Complete the intake of versions for a moment, then let others have the worker before going on.
+    """Read model files for a short time, then requeue the remaining work.
 
-    One process at a time, or a first intake of thousands would keep all of them from everything else.
-    The mark in the cache is a courtesy: who reads in spite of it takes other versions.
+    One process runs at a time, so that a large first import does not occupy every worker. The cache
+    lock is advisory: a concurrent reader leases different versions.
     """
-    mark = f"models_registry.reading_files.{registry_id}"
-    if not cache.add(mark, 1, timeout=MARK_SECONDS):
+    lock_key = f"models_registry.reading_files.{registry_id}"
+    if not cache.add(lock_key, 1, timeout=MARK_SECONDS):
         return
     ends_at = time.monotonic() + PORTION_SECONDS
     try:
         read_waiting_files(registry_id, ends_at=ends_at)
     finally:
-        cache.delete(mark)
+        cache.delete(lock_key)
     if time.monotonic() >= ends_at:
         nudge_files(registry_id)
 
@@ -175,11 +175,11 @@ def read_some_files(registry_id: int) -> None:
 def read_waiting_files(
     registry_id: int, *, ends_at: float = math.inf, tell: Callable[[], None] = lambda: None
 ) -> int:
-    """Complete the intake of versions that wait for it; return how many were completed.
+    """Complete pending version imports and return the count.
 
     Args:
-        ends_at: no version is begun after this moment of the monotonic clock.
-        tell: called after each.
+        ends_at: Monotonic time after which no new version is started.
+        tell: Called after each version.
     """
     completed, client = 0, None
     while time.monotonic() < ends_at and (version := claim_version(registry_id)):
@@ -199,23 +199,24 @@ def read_waiting_files(
 
 def _complete(client: ModelRegistry, version: ModelVersion) -> int:
     run = _run_again(client, version)
-    if why := _why_not_yet(version, run):
-        postpone_version(version, why, seconds=10)
+    if reason := _why_not_yet(version, run):
+        postpone_version(version, reason, seconds=10)
         return 0
-    read = _files_of(client, version)
-    if read is None:
+    scan = _files_of(client, version)
+    if scan is None:
         return 0
-    complete_version(version, read, run, logged=_logged(client, version), by=the_portal())
+    complete_version(version, scan, run, logged=_logged(client, version), by=the_portal())
     return 1
 
 
 def _files_of(client: ModelRegistry, version: ModelVersion) -> FilesRead | None:
-    """Read the files; None when that is tried again later.
+    """Read the version's files, or return None if the attempt was postponed.
 
-    Many servers have no access to the store that their users' models are in. Such a one answers with an error
-    of its own, as it does while a store is away for a moment. What it keeps itself is waited for.
+    Many servers cannot access their users' artifact stores and report the same error as for an
+    outage. External stores get a limited number of attempts. Files that MLflow hosts are retried
+    indefinitely.
     """
-    stored = StoredVersion(
+    location = StoredVersion(
         version.model.name,
         version.number,
         client.download_uri(version.model.name, version.number),
@@ -223,28 +224,28 @@ def _files_of(client: ModelRegistry, version: ModelVersion) -> FilesRead | None:
         version.mlflow_model_id,
     )
     try:
-        return read_files(client, stored, tell=_renewing(version))
+        return read_files(client, location, tell=_renewing(version))
     except RegistryErred as error:
         failed_before = version.digest_sentence.startswith(_NOT_READ_YET)
-        is_over = failed_before and version.intake_tries >= TRIES_OF_A_STORE
-        if is_over and not client.keeps(stored.uri):
-            return without_files(client, stored, error.sentence)
+        is_exhausted = failed_before and version.intake_tries >= TRIES_OF_A_STORE
+        if is_exhausted and not client.keeps(location.uri):
+            return without_files(client, location, error.sentence)
         postpone_version(version, f"{_NOT_READ_YET} {error.sentence}")
         return None
 
 
 def _logged(client: ModelRegistry, version: ModelVersion) -> Logged:
-    """Read what runs measured of the model, last of all: an evaluation often follows the registration."""
+    """Fetch the logged model's metrics. Done last, because evaluation often follows registration."""
     if not version.mlflow_model_id:
         return NOTHING_LOGGED
     try:
         return client.logged_metrics(version.mlflow_model_id), ""
     except RegistryRefused as error:
-        return [], f"What other runs measured of the model is not known: {error.sentence}"
+        return [], f"Could not fetch metrics from other runs: {error.sentence}"
 
 
 def _run_again(client: ModelRegistry, version: ModelVersion) -> RunSeen | None:
-    """Read a run once more that was still going on when the version was first seen."""
+    """Refetch a run that was unfinished when the version was discovered."""
     if version.run_status not in _UNFINISHED:
         return None
     return client.runs([version.run_id]).get(version.run_id)
@@ -255,9 +256,9 @@ def _why_not_yet(version: ModelVersion, run: RunSeen | None) -> str:
     if age > settings.MODEL_RUN_PATIENCE_SECONDS:
         return ""
     if run is not None and run.status in _UNFINISHED:
-        return f"Its run {run.run_id} is still going on; what it logs until its end belongs to it."
+        return f"Waiting for run {run.run_id} to finish so that all its data is imported."
     if version.status == "PENDING_REGISTRATION":
-        return "MLflow is still registering it."
+        return "MLflow is still registering this version."
     return ""
 
 
@@ -274,7 +275,7 @@ def _renewing(version: ModelVersion) -> Callable[[], None]:
 
 
 def set_waiting_aliases(registry_id: int) -> int:
-    """Set the aliases that wait for it in MLflow; return how many were set."""
+    """Apply the pending alias updates in MLflow and return the count."""
     done, client = 0, None
     while order := carry_out_alias_order.claim_order(registry_id):
         try:
@@ -292,17 +293,17 @@ def set_waiting_aliases(registry_id: int) -> int:
 
 
 def _set_alias(client: ModelRegistry, order: AliasOrder) -> None:
-    """Set it on the very version that was deployed, not on what has its name and number now.
+    """Set the alias after confirming that MLflow still has the deployed version.
 
     Raises:
-        RegistryRefused: the version is not there any more, or it is barred.
+        RegistryRejected: The version was deleted, replaced or quarantined.
     """
     version = order.version
     version.model = order.model
     digest, project = version.digest, order.model.registry.project_id
     if Bar.objects.standing().on([digest], project).exists():
-        raise RegistryRefused(f"{version} is barred.")
+        raise RegistryRefused(f"{version} is quarantined.")
     name = name_now(client, order.model)
-    if other := difference(client, version, name):
-        raise RegistryRefused(other)
+    if mismatch := difference(client, version, name):
+        raise RegistryRefused(mismatch)
     client.set_alias(name, order.alias, version.number)

@@ -1,4 +1,4 @@
-"""The nouns of the models registry."""
+"""Database models of the model registry app."""
 
 from models_registry.models.alias import AliasOrder, AliasOrderState, EnvironmentAlias
 from models_registry.models.finding import Finding, FindingKind, FindingState, Severity

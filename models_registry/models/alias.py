@@ -1,4 +1,4 @@
-"""Which alias says what an environment serves, and the aliases that must still be set in MLflow."""
+"""Environment aliases and the queue of alias updates for MLflow."""
 
 import re
 from typing import Any
@@ -14,60 +14,53 @@ from models_registry.models.version import ModelVersion
 ALIAS_FORM = re.compile(r"^(?!latest\Z)(?![vV]\d+\Z)[A-Za-z0-9_-]{1,100}\Z")
 ALIAS = RegexValidator(
     ALIAS_FORM,
-    "Use letters, digits, hyphens and underscores; MLflow keeps 'latest' and 'v1', 'v2' … for itself.",
+    "Use letters, digits, hyphens and underscores. MLflow reserves 'latest' and names such as 'v1'.",
 )
 
 
 class EnvironmentAlias(models.Model):
-    """The alias that the portal sets when a model version was verified in the environment."""
+    """The MLflow alias that Gatehouse sets after a verified deployment to the environment."""
 
     environment = models.OneToOneField(
         Environment, models.PROTECT, primary_key=True, related_name="model_alias"
     )
     alias = models.CharField(max_length=100, blank=True, validators=[ALIAS])
-    """Empty: the portal sets none for this environment."""
+    """Empty to set no alias for this environment."""
 
     def __str__(self) -> str:
         return self.alias
 
     @property
     def audit_stream(self) -> str:
-        """Events about it belong to the environment."""
         return self.environment.audit_stream
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """The environment's identity."""
         return self.environment.audit_object
 
     @property
     def audit_project(self) -> str:
-        """The project's slug."""
         return self.environment.audit_project
 
 
 class AliasOrderState(models.TextChoices):
-    """How far it is."""
-
-    WANTED = "wanted", "To be set"
-    SETTING = "setting", "Being set"
+    WANTED = "wanted", "Pending"
+    SETTING = "setting", "In progress"
     SET = "set", "Set"
-    REFUSED = "refused", "MLflow refused"
-    OVERTAKEN = "overtaken", "Overtaken by a later deployment, or by another alias"
+    REFUSED = "refused", "Rejected by MLflow"
+    OVERTAKEN = "overtaken", "Superseded by a later deployment or another alias"
 
 
 UNSETTLED = (AliasOrderState.WANTED, AliasOrderState.SETTING, AliasOrderState.REFUSED)
-"""MLflow does not show what the portal wants it to."""
+"""States in which MLflow does not yet have the desired alias."""
 
 
 class AliasOrderQuerySet(models.QuerySet["AliasOrder"]):
-    """Reads of alias orders."""
-
     def waiting(self) -> "AliasOrderQuerySet":
-        """Return what a worker should carry out now, oldest first; a registry that is off is not called.
+        """Return the due orders of enabled registries, oldest first.
 
-        One that MLflow refused is tried again as long as it has the version: permissions are given there,
-        and nobody tells us.
+        Rejected orders are retried while the version exists, because MLflow permissions can change
+        without notice.
         """
         due = self.filter(try_at__lte=timezone.now(), model__registry__is_active=True)
         unfinished = models.Q(state__in=[AliasOrderState.WANTED, AliasOrderState.SETTING])
@@ -75,24 +68,24 @@ class AliasOrderQuerySet(models.QuerySet["AliasOrder"]):
         return due.filter(unfinished | refused).order_by("pk")
 
     def in_flight(self) -> "AliasOrderQuerySet":
-        """Return those that a worker is setting right now; one that waits has a sentence that says why."""
+        """Return the orders that a worker is applying. Postponed orders have a message and are excluded."""
         leased = self.filter(state=AliasOrderState.SETTING, sentence="")
         return leased.filter(try_at__gt=timezone.now())
 
     def idle(self) -> "AliasOrderQuerySet":
-        """Return those that MLflow does not show, and that nobody is setting right now."""
+        """Return the unfinished orders that no worker is applying."""
         leased = models.Q(state=AliasOrderState.SETTING, sentence="", try_at__gt=timezone.now())
         return self.filter(state__in=UNSETTLED).exclude(leased)
 
     def perhaps_carried_out(self) -> "AliasOrderQuerySet":
-        """Return those that reached MLflow, are on their way there, or may have: no answer came back."""
+        """Return the orders that reached MLflow or may have."""
         unanswered = models.Q(state=AliasOrderState.OVERTAKEN, tries__gt=0)
-        begun = models.Q(state__in=[AliasOrderState.SETTING, AliasOrderState.SET])
-        return self.filter(begun | unanswered)
+        started = models.Q(state__in=[AliasOrderState.SETTING, AliasOrderState.SET])
+        return self.filter(started | unanswered)
 
 
 class AliasOrder(models.Model):
-    """After a verified deployment: this alias shall point at this version. The row is the work."""
+    """A queued job that points an alias at a version after a verified deployment."""
 
     model = models.ForeignKey(RegisteredModel, models.PROTECT, related_name="alias_orders")
     version = models.ForeignKey(ModelVersion, models.PROTECT, related_name="alias_orders")
@@ -102,7 +95,7 @@ class AliasOrder(models.Model):
     """Number of the change request whose deployment was verified."""
     state = models.CharField(max_length=10, choices=AliasOrderState, default=AliasOrderState.WANTED)
     tries = models.PositiveSmallIntegerField(default=0)
-    """How often in a row MLflow was asked and gave no answer."""
+    """Consecutive attempts without a response from MLflow."""
     try_at = models.DateTimeField(default=timezone.now)
     sentence = models.TextField(blank=True)
     ordered_at = models.DateTimeField(auto_now_add=True)
@@ -127,26 +120,26 @@ class AliasOrder(models.Model):
 
     @property
     def in_words(self) -> str:
-        """What is still to be done, or why it was not; empty for an order that came to its end.
+        """The status message of an unfinished order, or an empty string.
 
-        Needs the version's model with its registry, and the environment.
+        Requires the version's model and registry, and the environment.
         """
         if self.state not in UNSETTLED:
             return ""
-        arrived = (
+        prefix = (
             f"{self.version} was deployed to {self.environment.name} (CR-{self.change_request})"
         )
         if self.state == AliasOrderState.REFUSED:
-            return f"{arrived}, but its alias {self.alias} was refused: {self.sentence}"
+            return f"{prefix}, but its alias {self.alias} was rejected: {self.sentence}"
         registry = self.version.model.registry
         if not registry.is_active:
             return (
-                f"{arrived}. Its alias {self.alias} is set when the registry {registry.name} is "
-                "switched on again."
+                f"{prefix}. Its alias {self.alias} will be set when registry {registry.name} is "
+                "enabled again."
             )
         if self.sentence:
             return (
-                f"{arrived}. Its alias {self.alias} could not be set yet, and is tried again by itself: "
-                f"{self.sentence}"
+                f"{prefix}. Setting its alias {self.alias} failed and will be retried "
+                f"automatically: {self.sentence}"
             )
-        return f"{arrived}. A worker sets its alias {self.alias} in MLflow."
+        return f"{prefix}. Its alias {self.alias} will be set in MLflow shortly."

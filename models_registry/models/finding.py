@@ -1,7 +1,7 @@
-"""What was found to be otherwise than it should: in MLflow, and on what runs.
+"""Findings about models in MLflow and about the live state of environments.
 
-One table for all findings. Those about a model are opened here; those about what runs in an environment by
-``deployments.findings``, which has a file for each of their kinds.
+Both kinds share one table. This app opens model findings, and ``deployments.findings`` opens the
+others.
 """
 
 from typing import TYPE_CHECKING, Any
@@ -18,32 +18,28 @@ if TYPE_CHECKING:
 
 
 class FindingKind(models.TextChoices):
-    """What was seen in MLflow."""
+    """The kinds of model findings."""
 
-    ALIAS_SET = "alias_set", "Alias set outside the portal"
-    ALIAS_MOVED = "alias_moved", "Alias moved outside the portal"
-    ALIAS_REMOVED = "alias_removed", "Alias removed outside the portal"
-    STAGE_CHANGED = "stage_changed", "Stage changed outside the portal"
-    VERSION_CHANGED = "version_changed", "Version changed after its intake"
+    ALIAS_SET = "alias_set", "Alias set outside Gatehouse"
+    ALIAS_MOVED = "alias_moved", "Alias moved outside Gatehouse"
+    ALIAS_REMOVED = "alias_removed", "Alias removed outside Gatehouse"
+    STAGE_CHANGED = "stage_changed", "Stage changed outside Gatehouse"
+    VERSION_CHANGED = "version_changed", "Version changed after import"
     VERSION_DELETED = "version_deleted", "Version deleted in MLflow"
     MODEL_DELETED = "model_deleted", "Model deleted in MLflow"
     MODEL_RENAMED = "model_renamed", "Model renamed in MLflow"
-    NUMBER_REUSED = "number_reused", "Another model has taken its place"
-    FALSE_CLAIM = "false_claim", "Answers no retraining request"
+    NUMBER_REUSED = "number_reused", "Model name reused"
+    FALSE_CLAIM = "false_claim", "Invalid retraining request tag"
 
 
 class FindingState(models.TextChoices):
-    """Whether somebody still has to look at it."""
-
     OPEN = "open", "Open"
     ACCEPTED = "accepted", "Accepted"
-    """Somebody knows of it and lets it be, perhaps until a date; only of what runs."""
-    SETTLED = "settled", "Settled"
+    """The risk was accepted, optionally until a date. Only for live state findings."""
+    SETTLED = "settled", "Resolved"
 
 
 class Severity(models.TextChoices):
-    """How much it matters."""
-
     CRITICAL = "critical", "Critical"
     HIGH = "high", "High"
     MEDIUM = "medium", "Medium"
@@ -51,54 +47,52 @@ class Severity(models.TextChoices):
 
 
 class FindingQuerySet(models.QuerySet["Finding"]):
-    """Reads of findings."""
-
     def visible_to(self, user: "User") -> "FindingQuerySet":
-        """Return the findings in the projects this account may see."""
+        """Return the findings in projects that the user can view."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
     def open(self) -> "FindingQuerySet":
-        """Return those that nobody settled."""
+        """Return the findings that are neither accepted nor resolved."""
         return self.filter(state=FindingState.OPEN)
 
     def unsettled(self) -> "FindingQuerySet":
-        """Return those that are still true: open ones, and those that somebody accepted."""
+        """Return the open and accepted findings."""
         return self.exclude(state=FindingState.SETTLED)
 
     def of_models(self) -> "FindingQuerySet":
-        """Return what happened in MLflow."""
+        """Return the findings about models in MLflow."""
         return self.filter(model__isnull=False)
 
 
 class Finding(models.Model):
-    """Something is otherwise than the portal left it: a model, or what runs in an environment."""
+    """An unexpected change to a model, or a problem with an environment's live state."""
 
     project = models.ForeignKey(Project, models.PROTECT, null=True, related_name="findings")
     model = models.ForeignKey(
         RegisteredModel, models.PROTECT, null=True, blank=True, related_name="findings"
     )
-    """Empty for what runs in an environment."""
+    """Null for live state findings."""
     version = models.ForeignKey(
         ModelVersion, models.PROTECT, null=True, blank=True, related_name="findings"
     )
     environment = models.ForeignKey(
         Environment, models.PROTECT, null=True, blank=True, related_name="model_findings"
     )
-    """The environment whose alias it is, if it is one's; or the one in which something runs."""
+    """The environment that uses the alias, or the environment of a live state finding."""
     kind = models.CharField(max_length=40, choices=FindingKind)
-    """Of a model; else a kind that ``deployments.findings`` knows."""
+    """A ``FindingKind`` for models, or a kind defined in ``deployments.findings``."""
     place = models.CharField(max_length=200, blank=True, db_default="")
-    """Which workload and container, as people read it; empty for a model."""
+    """The workload and container, for display. Empty for model findings."""
     severity = models.CharField(
         max_length=10, choices=Severity, default=Severity.MEDIUM, db_default=Severity.MEDIUM
     )
     owner = models.ForeignKey(
         settings.AUTH_USER_MODEL, models.PROTECT, null=True, blank=True, related_name="+"
     )
-    """Whoever asked for what should be there, or has accepted what is."""
+    """The user who requested the expected state or accepted the risk."""
     sentence = models.TextField()
     facts = models.JSONField(default=dict)
-    """What it was and what it is now: ``{"alias"?, "before", "after"}``."""
+    """The old and new values: ``{"alias"?, "before", "after"}``."""
     state = models.CharField(max_length=10, choices=FindingState, default=FindingState.OPEN)
     found_at = models.DateTimeField(auto_now_add=True)
     settled_at = models.DateTimeField(null=True, blank=True)
@@ -144,22 +138,21 @@ class Finding(models.Model):
 
     @property
     def dialog(self) -> str:
-        """The id of the dialog on a page in which it is settled."""
+        """The HTML ID of the finding's resolve dialog."""
         return f"settle-{self.pk}"
 
     @property
     def subject(self) -> RegisteredModel | Environment:
-        """What it is about."""
+        """The affected model or environment."""
         return self.model or self.environment  # type: ignore[return-value]  # one of them is there
 
     @property
     def audit_stream(self) -> str:
-        """A finding belongs to the stream of what it is about."""
+        """The audit stream of the affected model or environment."""
         return self.subject.audit_stream
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         if self.model is None:
             return {"type": "finding", "id": self.pk, "label": f"{self.kind}: {self.place}"}
         label = f"{self.get_kind_display()}: {self.model.name}"
@@ -167,5 +160,4 @@ class Finding(models.Model):
 
     @property
     def audit_project(self) -> str | None:
-        """The project's slug."""
         return self.subject.audit_project

@@ -1,4 +1,4 @@
-"""What webhooks said: hints that make the sync prompt, and never the truth."""
+"""Webhook deliveries and the sync hints they create. Payloads are never trusted as data."""
 
 from django.db import models
 
@@ -6,7 +6,7 @@ from models_registry.models.registry import Registry
 
 
 class Hint(models.Model):
-    """Look at this model again; written by the webhook receiver, removed by the worker that looked."""
+    """Marks a model for sync. Created by the webhook receiver and deleted by the worker."""
 
     registry = models.ForeignKey(Registry, models.CASCADE, related_name="hints")
     model_name = models.CharField(max_length=500)
@@ -23,7 +23,7 @@ class Hint(models.Model):
 
 
 class WebhookDelivery(models.Model):
-    """A delivery that was taken, so that the same one is not taken twice. Forgotten after a day."""
+    """A received delivery, kept for one day to detect duplicates."""
 
     registry = models.ForeignKey(Registry, models.CASCADE, related_name="+")
     delivery_id = models.CharField(max_length=100)

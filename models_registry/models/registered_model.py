@@ -1,4 +1,4 @@
-"""Registered models, as MLflow has them and as the portal remembers them."""
+"""Registered models imported from MLflow."""
 
 from typing import TYPE_CHECKING, Any
 
@@ -13,32 +13,30 @@ if TYPE_CHECKING:
 
 
 class RegisteredModelQuerySet(models.QuerySet["RegisteredModel"]):
-    """Reads of registered models."""
-
     def visible_to(self, user: "User") -> "RegisteredModelQuerySet":
-        """Return the models of the projects this account may see."""
+        """Return the models in projects that the user can view."""
         return self.filter(registry__project__in=Project.objects.visible_to(user))
 
 
 class RegisteredModel(models.Model):
-    """A model that MLflow knows. Its artifact is the same thing in the catalog, one to one."""
+    """An MLflow registered model, linked one-to-one to a catalog artifact."""
 
     registry = models.ForeignKey(Registry, models.PROTECT, related_name="models")
     artifact = models.OneToOneField(Artifact, models.PROTECT, related_name="registered_model")
     name = models.CharField(max_length=500)
-    """As MLflow spells it: with spaces, slashes and letters that an artifact's name may not have."""
+    """The name in MLflow. May contain characters that artifact names do not allow."""
     description = models.TextField(blank=True)
     tags = models.JSONField(default=dict)
-    """``{key: value}`` as last seen."""
+    """``{key: value}`` as of the last sync."""
     aliases = models.JSONField(default=dict)
-    """``{alias: version number}`` as last seen in MLflow."""
+    """``{alias: version number}`` as of the last sync."""
     created_in_mlflow_at = models.DateTimeField(null=True, blank=True)
     gone_at = models.DateTimeField(null=True, blank=True)
-    """When it was found to be deleted in MLflow. What was taken in stays."""
+    """When its deletion in MLflow was detected. Imported data is kept."""
     former_names = ArrayField(models.CharField(max_length=500), default=list)
-    """How MLflow called it before it was renamed there, oldest first."""
+    """Previous names in MLflow, oldest first."""
     fingerprint = models.CharField(max_length=64, blank=True)
-    """Digest of what MLflow said of it last."""
+    """Digest of the MLflow fields at the last sync, for change detection."""
     taken_in_at = models.DateTimeField(auto_now_add=True)
 
     objects = RegisteredModelQuerySet.as_manager()
@@ -63,10 +61,8 @@ class RegisteredModel(models.Model):
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         return {"type": "model", "id": self.pk, "label": self.name}
 
     @property
     def audit_project(self) -> str:
-        """The project's slug."""
         return self.registry.project.slug

@@ -1,4 +1,4 @@
-"""MLflow registries that a project names, and how the sync with each of them stands."""
+"""MLflow registries and their sync status."""
 
 import uuid
 from typing import TYPE_CHECKING, Any
@@ -16,27 +16,25 @@ if TYPE_CHECKING:
 
 REGISTRY_NAME = RegexValidator(
     r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\Z",
-    "Use 1 to 63 lower-case letters, digits and hyphens, beginning and ending with a letter or digit.",
+    "Use 1 to 63 lowercase letters, digits and hyphens, starting and ending with a letter or digit.",
 )
 FILE_NAME = RegexValidator(
     r"^[A-Za-z0-9]([A-Za-z0-9._-]{0,98}[A-Za-z0-9])?\Z",
-    "Use the plain name of a file: letters, digits, dots, hyphens and underscores.",
+    "Enter a file name without a path, using letters, digits, dots, hyphens and underscores.",
 )
 
 
 class RegistryQuerySet(models.QuerySet["Registry"]):
-    """Reads of registries."""
-
     def visible_to(self, user: "User") -> "RegistryQuerySet":
-        """Return the registries of the projects this account may see."""
+        """Return the registries in projects that the user can view."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
     def read(self) -> "RegistryQuerySet":
-        """Return those that are looked at: not switched off, and of no archived project."""
+        """Return the enabled registries of projects that are not archived."""
         return self.filter(is_active=True, project__archived_at=None)
 
     def due(self) -> "RegistryQuerySet":
-        """Return those that a worker should read now: their time has come, and nobody is at it."""
+        """Return the registries that are due for a sync and not leased."""
         now = timezone.now()
         return self.read().filter(sync__due_at__lte=now).filter(unleased(now, "sync__lease_until"))
 
@@ -47,17 +45,17 @@ class Registry(models.Model):
     project = models.ForeignKey(Project, models.PROTECT, related_name="model_registries")
     name = models.CharField(max_length=63, validators=[REGISTRY_NAME])
     tracking_url = models.URLField(max_length=500)
-    """The tracking server's address, such as ``https://mlflow.example``, with a path if it has one."""
+    """The tracking server's URL, such as ``https://mlflow.example``. May include a path."""
     credentials = models.CharField(max_length=100, blank=True, validators=[FILE_NAME])
-    """File in MLFLOW_CREDENTIALS_DIR: a bearer token, or ``user:password``; empty: none are needed."""
+    """File in MLFLOW_CREDENTIALS_DIR with a bearer token or ``user:password``. Optional."""
     webhook_secret = models.CharField(max_length=100, blank=True, validators=[FILE_NAME])
-    """File in MLFLOW_CREDENTIALS_DIR with the secret of its webhooks; empty: webhooks are not taken."""
+    """File in MLFLOW_CREDENTIALS_DIR with the webhook secret. Empty disables webhooks."""
     webhook_key = models.UUIDField(default=uuid.uuid4, unique=True, editable=False)
-    """Names the registry in the address that its webhooks call."""
+    """Identifies the registry in its webhook URL."""
     name_pattern = models.CharField(max_length=500, default="*")
-    """Which registered models belong to the project: shell patterns separated by commas, ``*`` for all."""
+    """Comma-separated glob patterns that select the project's models. ``*`` selects all."""
     is_active = models.BooleanField(default=True)
-    """A registry that is not active is not read; what came from it stays."""
+    """An inactive registry is not synced. Its imported data is kept."""
     created_at = models.DateTimeField(auto_now_add=True)
     created_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
 
@@ -82,7 +80,6 @@ class Registry(models.Model):
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         return {
             "type": "model-registry",
             "id": self.pk,
@@ -91,55 +88,52 @@ class Registry(models.Model):
 
     @property
     def audit_project(self) -> str:
-        """The project's slug."""
         return self.project.slug
 
 
 class SyncPhase(models.TextChoices):
-    """What the sync is busy with."""
-
-    IDLE = "idle", "Waiting for its next time"
-    MODELS = "models", "Reading the registered models"
-    VERSIONS = "versions", "Comparing the versions"
-    RUNS = "runs", "Taking in new versions"
-    ABSENCES = "absences", "Looking for what is gone"
+    IDLE = "idle", "Idle"
+    MODELS = "models", "Fetching models"
+    VERSIONS = "versions", "Comparing versions"
+    RUNS = "runs", "Importing new versions"
+    ABSENCES = "absences", "Checking for deletions"
 
 
 class SyncResult(models.TextChoices):
     """How the last sync ended."""
 
-    NEVER = "never", "Never read"
+    NEVER = "never", "Never synced"
     SUCCEEDED = "succeeded", "Up to date"
-    ERRORED = "errored", "Could not be read"
-    REFUSED = "refused", "Refused"
+    ERRORED = "errored", "Sync failed"
+    REFUSED = "refused", "Rejected"
 
 
 class Sync(models.Model):
-    """How the reading of one registry stands: the lease, the progress, the last result. One row each."""
+    """A registry's sync lease, progress and last result."""
 
     registry = models.OneToOneField(Registry, models.CASCADE, primary_key=True, related_name="sync")
     due_at = models.DateTimeField(default=timezone.now)
-    """When it is to be read next."""
+    """When the next sync is due."""
     lease_holder = models.CharField(max_length=120, blank=True)
     lease_until = models.DateTimeField(null=True, blank=True)
     phase = models.CharField(max_length=10, choices=SyncPhase, default=SyncPhase.IDLE)
     done = models.PositiveIntegerField(default=0)
-    """How many of ``total`` the present phase has behind it."""
+    """Items completed in the current phase, out of ``total``."""
     total = models.PositiveIntegerField(default=0)
-    """0 while it is not known."""
+    """0 if unknown."""
     began_at = models.DateTimeField(null=True, blank=True)
     ended_at = models.DateTimeField(null=True, blank=True)
     succeeded_at = models.DateTimeField(null=True, blank=True)
-    """When everything was last seen as it is in MLflow."""
+    """When the last full sync succeeded."""
     result = models.CharField(max_length=10, choices=SyncResult, default=SyncResult.NEVER)
     sentence = models.TextField(blank=True)
-    """What the last sync did, or why it came to nothing."""
+    """A summary of the last sync, or its error message."""
     failures = models.PositiveIntegerField(default=0)
-    """In a row; the next try is later the more there were."""
+    """Consecutive failures, used for backoff."""
     models_seen = models.PositiveIntegerField(default=0)
     versions_seen = models.PositiveIntegerField(default=0)
     pages = models.JSONField(default=dict)
-    """Digests of the answers that were compared last: an answer of the same bytes holds nothing new."""
+    """Digests of the last sync's responses, used to skip unchanged pages."""
 
     class Meta:
         constraints = [
@@ -156,5 +150,5 @@ class Sync(models.Model):
 
     @property
     def is_running(self) -> bool:
-        """Whether a worker is at it."""
+        """Whether a worker holds the lease."""
         return self.lease_until is not None and self.lease_until > timezone.now()

@@ -1,4 +1,4 @@
-"""How a model is trained again, and the requests for it."""
+"""Retraining triggers and requests."""
 
 import uuid
 from typing import TYPE_CHECKING, Any, Final
@@ -24,11 +24,11 @@ SHORTEST_TIMEOUT, LONGEST_TIMEOUT = 60, 30 * DAY
 
 
 class TriggerKind(models.TextChoices):
-    """The tool that begins a training."""
+    """The tool that starts a training run."""
 
     GITLAB = "gitlab", "GitLab pipeline"
-    GITLAB_INPUTS = "gitlab_inputs", "GitLab pipeline, by inputs"
-    GITLAB_TRIGGER = "gitlab_trigger", "GitLab pipeline, by a trigger token"
+    GITLAB_INPUTS = "gitlab_inputs", "GitLab pipeline (inputs)"
+    GITLAB_TRIGGER = "gitlab_trigger", "GitLab pipeline (trigger token)"
     GITHUB = "github", "GitHub workflow"
     JENKINS = "jenkins", "Jenkins job"
     AIRFLOW = "airflow", "Airflow DAG"
@@ -42,19 +42,17 @@ SYSTEMS: Final = {
     TriggerKind.GITHUB: "GitHub",
     TriggerKind.JENKINS: "Jenkins",
     TriggerKind.AIRFLOW: "Airflow",
-    TriggerKind.WEBHOOK: "the webhook's receiver",
+    TriggerKind.WEBHOOK: "the webhook receiver",
 }
 
 
 class TriggerQuerySet(models.QuerySet["RetrainingTrigger"]):
-    """Reads of triggers."""
-
     def visible_to(self, user: "User") -> "TriggerQuerySet":
-        """Return the triggers of the projects this account may see."""
+        """Return the triggers in projects that the user can view."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
     def of_model(self, model: RegisteredModel) -> "RetrainingTrigger | None":
-        """Return the model's own trigger, else its project's."""
+        """Return the model's own trigger, or else the project's default trigger."""
         rows = self.filter(
             models.Q(model=model) | models.Q(model=None), project_id=model.registry.project_id
         )
@@ -62,7 +60,7 @@ class TriggerQuerySet(models.QuerySet["RetrainingTrigger"]):
 
 
 class RetrainingTrigger(models.Model):
-    """What is called to have a model trained again: one for a model, or one for all of a project's."""
+    """The pipeline, job or webhook that retrains one model or, by default, a project's models."""
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="retraining_triggers")
     model = models.ForeignKey(
@@ -72,25 +70,25 @@ class RetrainingTrigger(models.Model):
         blank=True,
         related_name="retraining_triggers",
     )
-    """Empty: for every model of the project that has none of its own."""
+    """Null for the project's default trigger."""
     kind = models.CharField(max_length=20, choices=TriggerKind)
     address = models.URLField(max_length=500)
-    """The workflow, project, job or DAG in the tool's REST interface."""
+    """The API URL of the workflow, project, job or DAG."""
     ref = models.CharField(max_length=200, blank=True)
-    """Branch or tag, of GitLab and GitHub."""
+    """The branch or tag, for GitLab and GitHub."""
     secret = models.CharField(max_length=100, blank=True, validators=[FILE_NAME])
     """File in RETRAINING_SECRETS_DIR: a token, ``user:password``, or the secret that signs webhooks."""
     parameters = models.JSONField(default=dict, blank=True)
-    """``{name: text}``, passed on beside the request's id and the model's name."""
+    """``{name: value}``, sent with the request ID and the model name."""
     cooldown_seconds = models.PositiveIntegerField(
         default=6 * HOUR, validators=[MaxValueValidator(LONGEST_COOLDOWN)]
     )
-    """How long after a training was begun the same model may not be trained again."""
+    """Minimum time between training runs of the same model."""
     timeout_seconds = models.PositiveIntegerField(
         default=DAY,
         validators=[MinValueValidator(SHORTEST_TIMEOUT), MaxValueValidator(LONGEST_TIMEOUT)],
     )
-    """How long after the request the new version may take to come back."""
+    """How long a request waits for the new version."""
     is_active = models.BooleanField(default=True)
     created_at = models.DateTimeField(auto_now_add=True)
     created_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
@@ -125,7 +123,7 @@ class RetrainingTrigger(models.Model):
 
     @property
     def whose(self) -> str:
-        """What it trains, as people read it."""
+        """The models that the trigger applies to, for display."""
         return self.model.name if self.model else f"the models of {self.project}"
 
     @property
@@ -135,46 +133,42 @@ class RetrainingTrigger(models.Model):
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         label = self.model.name if self.model else self.project.slug
         return {"type": "retraining-trigger", "id": self.pk, "label": label}
 
     @property
     def audit_project(self) -> str:
-        """The project's slug."""
         return self.project.slug
 
 
 class Origin(models.TextChoices):
-    """Who came to think of it."""
+    """The kind of actor that requested retraining."""
 
-    PERSON = "person", "A person"
-    MACHINE = "machine", "A service account"
-    MONITOR = "monitor", "A monitor"
+    PERSON = "person", "User"
+    MACHINE = "machine", "Service account"
+    MONITOR = "monitor", "Monitor"
 
 
 class RetrainingQuerySet(models.QuerySet["RetrainingRequest"]):
-    """Reads of retraining requests."""
-
     def visible_to(self, user: "User") -> "RetrainingQuerySet":
-        """Return the requests of the projects this account may see."""
+        """Return the requests in projects that the user can view."""
         return self.filter(model__registry__project__in=Project.objects.visible_to(user))
 
     def open(self) -> "RetrainingQuerySet":
-        """Return those that have not ended."""
+        """Return the requests that have not ended."""
         return self.filter(state__in=OPEN)
 
     def waiting(self) -> "RetrainingQuerySet":
-        """Return those that a worker should see to now: nobody is at it, and their time has come."""
+        """Return the open requests that are due and not leased."""
         return self.open().filter(try_at__lte=timezone.now()).order_by("try_at", "pk")
 
     def overdue(self) -> "RetrainingQuerySet":
-        """Return those whose version did not come in time."""
+        """Return the open requests that have timed out."""
         return self.open().filter(expires_at__lte=timezone.now())
 
 
 class RetrainingRequest(models.Model):
-    """Somebody wants a model to be trained again. The row is the work."""
+    """A request to retrain a model. The row also serves as the background job."""
 
     key = models.UUIDField(default=uuid.uuid4, unique=True, editable=False)
     model = models.ForeignKey(RegisteredModel, models.PROTECT, related_name="retraining_requests")
@@ -185,19 +179,19 @@ class RetrainingRequest(models.Model):
     reason = models.TextField(max_length=2000)
     origin = models.CharField(max_length=10, choices=Origin)
     override = models.TextField(blank=True, max_length=2000)
-    """Why the cooldown was not waited for; empty: it was over."""
+    """The reason for overriding the cooldown. Empty if it was not overridden."""
     requested_at = models.DateTimeField(default=timezone.now)
     requested_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     expires_at = models.DateTimeField()
 
     called_at = models.DateTimeField(null=True, blank=True)
-    """When a call began that may have begun a training; empty again once it is known that it did not."""
+    """When a call that may have started a run was made. Cleared if no run started."""
     triggered_at = models.DateTimeField(null=True, blank=True)
     run_id = models.CharField(max_length=250, blank=True)
-    """What the tool calls what it began: a run, a pipeline, a build, a queue item."""
+    """The tool's ID for the run, pipeline, build or queue item."""
     run_url = models.URLField(max_length=500, blank=True)
     sentence = models.TextField(blank=True)
-    """How it stands in the tool, or why it ended."""
+    """The run's status, or the reason the request ended."""
     version = models.OneToOneField(
         ModelVersion,
         models.PROTECT,
@@ -209,9 +203,9 @@ class RetrainingRequest(models.Model):
 
     lease_holder = models.CharField(max_length=120, blank=True)
     try_at = models.DateTimeField(default=timezone.now)
-    """When a worker sees to it next; while one is at it, when its lease runs out."""
+    """When the request is next due or, while leased, when the lease expires."""
     tries = models.PositiveSmallIntegerField(default=0)
-    """In a row without an answer."""
+    """Consecutive failed attempts."""
 
     objects = RetrainingQuerySet.as_manager()
 
@@ -249,17 +243,17 @@ class RetrainingRequest(models.Model):
 
     @property
     def label(self) -> str:
-        """How people name it."""
+        """The display ID, such as RT-12."""
         return f"RT-{self.pk}"
 
     @property
     def own_id(self) -> str:
-        """What it is called in the tools, and in MLflow when the version comes back."""
+        """The ID used in training tools and in the new version's MLflow tag."""
         return f"gatehouse-{self.key}"
 
     @property
     def is_open(self) -> bool:
-        """Whether it has not ended."""
+        """Whether the request has not ended."""
         return self.state in OPEN
 
     @property
@@ -269,10 +263,8 @@ class RetrainingRequest(models.Model):
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         return {"type": "retraining-request", "id": self.pk, "label": str(self)}
 
     @property
     def audit_project(self) -> str:
-        """The project's slug."""
         return self.model.registry.project.slug

@@ -1,8 +1,7 @@
-"""Model versions, with everything that MLflow said of them when they were taken in.
+"""Model versions, with a snapshot of their MLflow data at import.
 
-MLflow redacts source, run and user of a version that is deleted, and lets tags and metrics of a run be
-changed. So the portal keeps its own copy; what changes later is compared with it and does not replace
-the snapshot.
+MLflow redacts the source, run and user of a deleted version, and allows a run's tags and metrics to
+be edited. Gatehouse therefore keeps its own copy, which later changes never replace.
 """
 
 from datetime import timedelta
@@ -24,34 +23,32 @@ UNREADABLE_FILES = "Cannot verify the files of"
 
 
 class Intake(models.TextChoices):
-    """How far the intake of a version is."""
+    """The import status of a version."""
 
-    WAITING = "waiting", "Its files are still to be read"
+    WAITING = "waiting", "Waiting for files to be read"
     COMPLETE = "complete", "Complete"
 
 
 class DigestBasis(models.TextChoices):
-    """What the digest of a version is a digest of."""
+    """The data that a version's digest covers."""
 
     UNKNOWN = "", "Not yet known"
-    FILES = "files", "The model's files, read by the portal"
-    RECORD = "record", "What MLflow says about the version; its files could not be read"
+    FILES = "files", "Model files, read by Gatehouse"
+    RECORD = "record", "MLflow metadata (the files could not be read)"
 
 
 class ModelVersionQuerySet(models.QuerySet["ModelVersion"]):
-    """Reads of model versions."""
-
     def visible_to(self, user: "User") -> "ModelVersionQuerySet":
-        """Return the versions of the projects this account may see."""
+        """Return the versions in projects that the user can view."""
         return self.filter(model__registry__project__in=Project.objects.visible_to(user))
 
     def waiting_for_files(self) -> "ModelVersionQuerySet":
-        """Return the versions whose files a worker should read now, oldest first."""
+        """Return the versions whose files are due to be read, oldest first."""
         due = self.filter(intake=Intake.WAITING, gone_at=None, intake_due_at__lte=timezone.now())
         return due.order_by("pk")
 
     def in_doubt(self) -> "ModelVersionQuerySet":
-        """Return those that were found to be something else, and that are due to be looked at again."""
+        """Return the mismatched versions that are due for another check."""
         now = timezone.now()
         due = models.Q(confirmed_at__lte=now - timedelta(hours=1)) | models.Q(
             confirmed_at__lte=now - timedelta(minutes=1), mismatch__startswith=UNREADABLE_FILES
@@ -60,9 +57,9 @@ class ModelVersionQuerySet(models.QuerySet["ModelVersion"]):
 
 
 class ModelVersion(models.Model):
-    """One version of a registered model; an artifact version as soon as its digest is known.
+    """A version of a registered model. Becomes an artifact version once its digest is known.
 
-    Snapshot fields are written once, at intake. Live fields follow MLflow: ``status``, ``stage``,
+    Snapshot fields are written once, at import. Live fields follow MLflow: ``status``, ``stage``,
     ``description``, ``tags`` and the aliases (``RegisteredModel.aliases``).
     """
 
@@ -72,16 +69,16 @@ class ModelVersion(models.Model):
     artifact_version = models.OneToOneField(
         ArtifactVersion, models.PROTECT, null=True, blank=True, related_name="model_version"
     )
-    """Empty until the digest is known; a version without it cannot be released."""
+    """Null until the digest is known. The version cannot be released before then."""
     intake = models.CharField(max_length=10, choices=Intake, default=Intake.WAITING)
     intake_due_at = models.DateTimeField(default=timezone.now)
-    """When a worker reads the files, or tries again; while one is at it, when its lease runs out."""
+    """When the files are next due to be read or, while leased, when the lease expires."""
     intake_tries = models.PositiveSmallIntegerField(default=0)
     taken_in_at = models.DateTimeField(auto_now_add=True)
     registered_at = models.DateTimeField(null=True, blank=True)
     """When it was registered in MLflow."""
 
-    # Live: as last seen in MLflow.
+    # Live fields, as of the last sync.
     status = models.CharField(max_length=40, blank=True)
     """``READY``, ``PENDING_REGISTRATION`` or ``FAILED_REGISTRATION``."""
     stage = models.CharField(max_length=40, blank=True)
@@ -89,22 +86,22 @@ class ModelVersion(models.Model):
     description = models.TextField(blank=True)
     tags = models.JSONField(default=dict)
     gone_at = models.DateTimeField(null=True, blank=True)
-    """When it was found to be deleted in MLflow."""
+    """When its deletion in MLflow was detected."""
     fingerprint = models.CharField(max_length=64, blank=True)
 
-    # Whether MLflow still has this very version under its name and number.
+    # Pre-deployment check that MLflow still has the same version under this name and number.
     confirmed_at = models.DateTimeField(null=True, blank=True)
-    """When MLflow was last asked for it and answered; asked before it is deployed."""
+    """When MLflow last responded to the check."""
     mismatch = models.TextField(blank=True, db_default="")
-    """What MLflow has in its place, as a sentence; empty while it is the same."""
+    """Describes how MLflow's version differs. Empty if it matches."""
     confirming_until = models.DateTimeField(null=True, blank=True)
-    """While a worker looks: when another one may."""
+    """When the lease for a running check expires."""
 
-    # Snapshot: where it comes from.
+    # Snapshot: provenance.
     source = models.TextField(blank=True)
     """As registered, such as ``models:/m-…`` or ``s3://bucket/path``."""
     download_uri = models.TextField(blank=True)
-    """Where its files lie, as MLflow resolves the source; may be ``mlflow-artifacts:/…``."""
+    """The location of the files, as resolved by MLflow. May be ``mlflow-artifacts:/…``."""
     mlflow_model_id = models.CharField(max_length=100, blank=True)
     run_id = models.CharField(max_length=100, blank=True)
     run_name = models.TextField(blank=True)
@@ -115,14 +112,14 @@ class ModelVersion(models.Model):
     run_ended_at = models.DateTimeField(null=True, blank=True)
     run_tags = models.JSONField(default=dict)
     parameters = models.JSONField(default=dict)
-    """``{name: value}``, text as MLflow keeps it."""
+    """``{name: value}``, with string values as in MLflow."""
     metrics = models.JSONField(default=list)
-    """``[{"key", "value", "step", "at", "said"?, "dataset"?, "dataset_digest"?, "run"?}]``, the last of each.
+    """The latest value of each metric.
 
-    First those of the version's run, then what other runs measured of the model, with ``run``.
-
-    ``value`` is a number, or null with ``said`` = ``NaN``, ``Infinity`` or ``-Infinity``; ``at`` is
-    milliseconds of the epoch.
+    The format is ``[{"key", "value", "step", "at", "said"?, "dataset"?, "dataset_digest"?,
+    "run"?}]``. Metrics of the version's own run come first, then those of other runs, with ``run``.
+    ``value`` is a number, or null with ``said`` set to ``NaN``, ``Infinity`` or ``-Infinity``.
+    ``at`` is Unix time in milliseconds.
     """
     datasets = models.JSONField(default=list)
     """``[{"name", "digest", "strength", "source_type", "source", "context", "columns", "said"?}]``.
@@ -135,13 +132,13 @@ class ModelVersion(models.Model):
     git_branch = models.CharField(max_length=255, blank=True)
     git_repository = models.CharField(max_length=500, blank=True)
     git_dirty = models.BooleanField(null=True, blank=True)
-    """Whether the working copy had changes that are not in the commit; empty: MLflow does not say."""
+    """Whether the working copy had uncommitted changes. Null if unknown."""
     trained_by = models.CharField(max_length=254, blank=True)
-    """MLflow's name of who ran the training; personal data, never in an audit entry."""
+    """The MLflow user who ran the training. Personal data, so never a plain audit fact."""
     registered_by = models.CharField(max_length=254, blank=True)
-    """MLflow's name of who registered the version; a server without sign-in does not know."""
+    """The MLflow user who registered the version. Empty if the server has no authentication."""
     snapshot_digest = models.CharField(max_length=71, blank=True)
-    """Digest of the snapshot up to here, as it stands in the audit entry of the intake."""
+    """Digest of the snapshot fields above, as recorded in the import's audit entry."""
 
     # Snapshot: the model's files.
     flavours = models.JSONField(default=dict)
@@ -149,16 +146,16 @@ class ModelVersion(models.Model):
     signature = models.JSONField(default=dict)
     """``{"inputs": [{"name", "type"}], "outputs": […], "params": […]}`` of the MLmodel file."""
     files = models.JSONField(default=list)
-    """``[{"path", "size", "sha256"}]`` in the order of paths; empty if they could not be read."""
+    """``[{"path", "size", "sha256"}]``, sorted by path. Empty if the files could not be read."""
     size = models.BigIntegerField(null=True, blank=True)
-    """Bytes of all files."""
+    """Total size of the files in bytes."""
     digest_basis = models.CharField(
         max_length=10, choices=DigestBasis, default=DigestBasis.UNKNOWN, blank=True
     )
     digest_sentence = models.TextField(blank=True)
-    """What the digest stands on, or why the files could not be read."""
+    """What the digest covers, or why the files could not be read."""
     remarks = ArrayField(models.TextField(), default=list)
-    """Sentences about what is odd or was cut off in the snapshot."""
+    """Warnings about missing or truncated snapshot data."""
 
     objects = ModelVersionQuerySet.as_manager()
 
@@ -200,25 +197,23 @@ class ModelVersion(models.Model):
 
     @property
     def aliases(self) -> list[str]:
-        """The aliases that point here, as last seen; needs the model."""
+        """The aliases that point to this version as of the last sync. Requires the model."""
         return sorted(name for name, number in self.model.aliases.items() if number == self.number)
 
     @property
     def digest(self) -> str:
-        """The artifact version's digest; empty while it is not known."""
+        """The artifact version's digest, or an empty string until the import is complete."""
         return self.artifact_version.digest if self.artifact_version else ""
 
     @property
     def audit_stream(self) -> str:
-        """The stream of events about what MLflow says of this version."""
+        """The audit stream for this version."""
         return f"model-version/{self.pk}"
 
     @property
     def audit_object(self) -> dict[str, Any]:
-        """Its identity in an entry."""
         return {"type": "model-version", "id": self.pk, "label": f"{self.model.name} {self.number}"}
 
     @property
     def audit_project(self) -> str:
-        """The project's slug."""
         return self.model.registry.project.slug
