@@ -12,7 +12,7 @@ from catalog.models import ArtifactKind, ArtifactVersion
 from models_registry.clients.port import ModelRegistry, ModelSeen
 from models_registry.models import ModelVersion, RegisteredModel
 
-SEAL_ANOTHER: Final = "Seal a release with a version that is there."
+SEAL_ANOTHER: Final = "Create a release with a version that exists in MLflow."
 
 
 def name_now(client: ModelRegistry, model: RegisteredModel) -> str:

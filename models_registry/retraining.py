@@ -90,12 +90,12 @@ def _begin(
         run_ref = _asked(tool, lambda: tool.begin(job))
     except ToolRefused as error:
         steps.fail_retraining(request, error.sentence, is_unsent=is_first, holder=holder)
-    except ToolAway as absence:
+    except ToolAway as error:
         steps.note_no_answer(
-            request, absence.sentence, wait=absence.wait, is_unsent=is_first, holder=holder
+            request, error.sentence, wait=error.wait, is_unsent=is_first, holder=holder
         )
-    except ToolSilent as silence:
-        steps.note_no_answer(request, silence.sentence, wait=silence.wait, holder=holder)
+    except ToolSilent as error:
+        steps.note_no_answer(request, error.sentence, wait=error.wait, holder=holder)
     else:
         steps.note_begun(request, run_ref, looks=tool.looks, holder=holder)
 
@@ -139,8 +139,8 @@ def _found(request: RetrainingRequest, tool: Trigger, job: Order, holder: str) -
         return _asked(tool, lambda: tool.find(job, since))
     except ToolRefused as error:
         return Found(doubt=error.sentence)
-    except (ToolAway, ToolSilent) as silence:
-        steps.note_no_answer(request, silence.sentence, wait=silence.wait, holder=holder)
+    except (ToolAway, ToolSilent) as error:
+        steps.note_no_answer(request, error.sentence, wait=error.wait, holder=holder)
         return None
 
 

@@ -103,12 +103,12 @@ class Tool:
         all_headers = {"user-agent": "Gatehouse", **headers, **self.headers}
         try:
             return send(method, url, body, all_headers, largest=LARGEST)
-        except OutgoingRefused as refusal:
-            raise ToolRefused(refusal.sentence) from refusal
-        except OutgoingUnreached as absence:
-            raise ToolAway(absence.sentence) from absence
-        except OutgoingUnavailable as silence:
-            raise ToolSilent(silence.sentence) from silence
+        except OutgoingRefused as error:
+            raise ToolRefused(error.sentence) from error
+        except OutgoingUnreached as error:
+            raise ToolAway(error.sentence) from error
+        except OutgoingUnavailable as error:
+            raise ToolSilent(error.sentence) from error
         except UnicodeEncodeError as error:
             raise ToolRefused(
                 "The secret or URL contains characters that are not valid in an HTTP request."
