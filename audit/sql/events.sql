@@ -1,5 +1,5 @@
--- One audit entry: composed, stamped and hashed by the database, so that nothing the application
--- says about time, user or number can be trusted more than the database itself.
+-- The database builds, timestamps and hashes each audit entry, so the application cannot forge
+-- its time, database user or sequence number.
 -- Entry: {"at":…,"body":{…},"db":…,"id":…,"s":…,"seq":…,"v":1}, RFC 8785 canonical JSON, times in
 -- microseconds UTC. Leaf hash: SHA-256(0x00 || entry), RFC 6962 section 2.1.
 
@@ -66,7 +66,7 @@ ALTER TABLE audit_stream ENABLE ALWAYS TRIGGER audit_stream_refuses_truncate;
 
 ALTER TABLE audit_event ADD CONSTRAINT audit_entry_fits_a_tile CHECK (octet_length(entry) <= 65535);
 
--- "No state change without its event": attach to a table as
+-- Requires an audit event for every state change. Attach it to a table with:
 --   CREATE CONSTRAINT TRIGGER … AFTER INSERT OR UPDATE OF state ON t DEFERRABLE INITIALLY DEFERRED
 --   FOR EACH ROW EXECUTE FUNCTION audit_require_event('<stream prefix>', '<column with the stream's key>');
 CREATE FUNCTION audit_require_event() RETURNS trigger
@@ -86,7 +86,7 @@ BEGIN
 END
 $$;
 
--- What the roles may do with the audit tables; called by the migration and by roles.sql.
+-- Grants privileges on the audit tables. Called by the migration and by roles.sql.
 CREATE FUNCTION audit_protect() RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, public, pg_temp AS $$
 BEGIN

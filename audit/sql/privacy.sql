@@ -1,4 +1,4 @@
--- Keys of personal data: they are wrapped anew or destroyed, and never come back.
+-- Subject keys can be rewrapped or destroyed, but never restored.
 
 CREATE FUNCTION audit_guard_subject_key() RETURNS trigger
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
@@ -18,7 +18,7 @@ CREATE TRIGGER audit_subjectkey_stays BEFORE DELETE OR TRUNCATE ON audit_subject
     FOR EACH STATEMENT EXECUTE FUNCTION audit_refuse_change();
 ALTER TABLE audit_subjectkey ENABLE ALWAYS TRIGGER audit_subjectkey_stays;
 
--- What the roles may do with them; called here and by roles.sql.
+-- Grants privileges on the subject keys. Called here and by roles.sql.
 CREATE FUNCTION audit_protect_privacy() RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, public, pg_temp AS $$
 BEGIN

@@ -1,10 +1,10 @@
--- Entries that the sequencer kept out of the tree: it adds them, and nobody takes one back.
+-- Rejected entries. The sequencer inserts them, and no role can change or delete them.
 
 CREATE TRIGGER audit_refusedentry_refuses_change BEFORE UPDATE OR DELETE OR TRUNCATE ON audit_refusedentry
     FOR EACH STATEMENT EXECUTE FUNCTION audit_refuse_change();
 ALTER TABLE audit_refusedentry ENABLE ALWAYS TRIGGER audit_refusedentry_refuses_change;
 
--- What the roles may do with them; called here and by roles.sql.
+-- Grants privileges on the rejected entries. Called here and by roles.sql.
 CREATE FUNCTION audit_protect_refused() RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, public, pg_temp AS $$
 BEGIN

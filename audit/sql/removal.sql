@@ -1,4 +1,4 @@
--- Names and texts beside the log go with an event that says so, or not at all.
+-- Deleting private values requires an audit event in the same transaction.
 
 CREATE FUNCTION audit_require_removal_event() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, public, pg_temp AS $$

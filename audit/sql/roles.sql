@@ -1,8 +1,8 @@
--- The database roles of Gatehouse. Run by a superuser, connected to the portal's database; safe to repeat.
+-- The database roles of Gatehouse. Run as a superuser in the Gatehouse database. Safe to repeat.
 --   gatehouse_owner      owns the schema and runs the migrations
 --   gatehouse_app        web and workers: may insert events and read them, never change them
 --   gatehouse_sequencer  puts committed events into the tree
---   gatehouse_signer     reads the tree and the entries, and keeps the checkpoints that it signed
+--   gatehouse_signer     reads the tree and the entries, and stores signed checkpoints
 DO $$
 DECLARE
     wanted text;
@@ -17,7 +17,7 @@ BEGIN
 END
 $$;
 
--- An acknowledged commit is on disk: with `off`, a crash loses events that people were told of.
+-- Acknowledged commits must be on disk. With `off`, a crash can lose committed events.
 ALTER ROLE gatehouse_app SET synchronous_commit = on;
 ALTER ROLE gatehouse_sequencer SET synchronous_commit = on;
 ALTER ROLE gatehouse_signer SET synchronous_commit = on;
@@ -33,8 +33,8 @@ ALTER DEFAULT PRIVILEGES FOR ROLE gatehouse_owner IN SCHEMA public
 ALTER DEFAULT PRIVILEGES FOR ROLE gatehouse_owner IN SCHEMA public
     GRANT USAGE, SELECT ON SEQUENCES TO gatehouse_app;
 
--- The grants above name every table; the audit tables give back what nobody may have.
--- (The audit migrations say the same for a new database; this keeps a repeated run harmless.)
+-- The grants above cover every table, so revoke the excess privileges on the audit tables.
+-- The audit migrations do the same for a new database. This makes repeated runs safe.
 DO $$
 BEGIN
     IF to_regprocedure('audit_protect()') IS NOT NULL THEN

@@ -1,9 +1,9 @@
--- The tree over the events, its signed checkpoints, and what keeps them as they are. Who writes what:
+-- The Merkle tree, its signed checkpoints and their protective triggers. Write access by role:
 --   gatehouse_sequencer  audit_leaf (adds), audit_tree (grows), audit_pending (empties)
 --   gatehouse_signer     audit_checkpoint, audit_cosignature, audit_quorum, audit_anchor (adds)
---   both                 audit_halt (adds): why nothing is put into the tree any more
+--   both                 audit_halt (adds): the reason why sequencing is halted
 --   gatehouse_app        none of it
--- Recovery after a restore (`manage.py recover_log`) is the owner's, with these triggers off for a transaction.
+-- Recovery (`manage.py recover_log`) runs as the owner and disables these triggers for one transaction.
 
 CREATE FUNCTION audit_refuse_shrinking() RETURNS trigger
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
@@ -40,7 +40,7 @@ CREATE TRIGGER audit_anchor_refuses_change BEFORE UPDATE OR DELETE OR TRUNCATE O
     FOR EACH STATEMENT EXECUTE FUNCTION audit_refuse_change();
 ALTER TABLE audit_anchor ENABLE ALWAYS TRIGGER audit_anchor_refuses_change;
 
--- The queue fills and empties all the time: without this its index would be read through dead rows.
+-- The queue changes constantly. Without this, scans of its index would be slowed by dead rows.
 ALTER TABLE audit_pending SET (
     autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 2000, autovacuum_vacuum_cost_delay = 0
 );
@@ -49,7 +49,7 @@ INSERT INTO audit_tree (id, origin, incarnation, size, frontier, root)
     VALUES (1, '', 1, 0, '{}', sha256(''::bytea))
     ON CONFLICT (id) DO NOTHING;  -- going back leaves the tree as it is
 
--- What the roles may do with the audit tables; called here and by roles.sql.
+-- Grants privileges on the audit tables. Called here and by roles.sql.
 CREATE OR REPLACE FUNCTION audit_protect() RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, public, pg_temp AS $$
 BEGIN

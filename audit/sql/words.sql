@@ -1,5 +1,5 @@
--- The words of an entry that a search finds: what the entry says (types, labels, digests, slugs, pseudonyms,
--- numbers), whole and in parts. Commitments, names and free text are not among them: docs/adr/0017.
+-- Extracts the search terms of an entry (types, labels, digests, slugs, pseudonyms, numbers), whole
+-- and in parts. Commitments, names and free text are not indexed (docs/adr/0017).
 CREATE FUNCTION audit_words_of(stream text, uid uuid, leaf_hash bytea, facts jsonb) RETURNS tsvector
 LANGUAGE sql STABLE PARALLEL SAFE COST 5000 SET search_path = pg_catalog, public, pg_temp AS $$
     WITH said (part) AS (

@@ -1,5 +1,5 @@
--- The index of words is drawn by the database: whoever fills it cannot make it say anything else, and takes
--- nothing out of it.
+-- The database computes the search terms, so the role that fills the index can neither forge nor
+-- delete them.
 
 CREATE FUNCTION audit_draw_words() RETURNS trigger
 LANGUAGE plpgsql SET search_path = pg_catalog, public, pg_temp AS $$
@@ -14,7 +14,7 @@ CREATE TRIGGER audit_words_are_drawn_here BEFORE INSERT ON audit_words
     FOR EACH ROW EXECUTE FUNCTION audit_draw_words();
 ALTER TABLE audit_words ENABLE ALWAYS TRIGGER audit_words_are_drawn_here;
 
--- What the roles may do with it; called here and by roles.sql.
+-- Grants privileges on the search index. Called here and by roles.sql.
 CREATE FUNCTION audit_protect_words() RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, public, pg_temp AS $$
 BEGIN

@@ -1,4 +1,4 @@
--- Takes back what events.sql made. The application has its usual rights again, and the entries stay.
+-- Reverses events.sql. Restores the default application privileges and retains the entries.
 DROP FUNCTION audit_protect();
 DROP TRIGGER audit_stream_refuses_truncate ON audit_stream;
 DROP TRIGGER audit_event_refuses_truncate ON audit_event;

@@ -1,4 +1,4 @@
--- Takes back what tree.sql made: its guards and rights. The tree stays as it is.
+-- Reverses the triggers and privileges of tree.sql. The tree is unchanged.
 DROP TRIGGER audit_anchor_refuses_change ON audit_anchor;
 DROP TRIGGER audit_quorum_refuses_change ON audit_quorum;
 DROP TRIGGER audit_cosignature_refuses_change ON audit_cosignature;
@@ -12,7 +12,7 @@ ALTER TABLE audit_pending RESET (
     autovacuum_vacuum_scale_factor, autovacuum_vacuum_threshold, autovacuum_vacuum_cost_delay
 );
 
--- As events.sql has it.
+-- The definition from events.sql.
 CREATE OR REPLACE FUNCTION audit_protect() RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, public, pg_temp AS $$
 BEGIN

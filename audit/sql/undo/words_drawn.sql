@@ -1,4 +1,4 @@
--- Takes back what words_drawn.sql made. The application has its usual rights again, and the words stay.
+-- Reverses words_drawn.sql. Restores the default application privileges and retains the index.
 DROP FUNCTION audit_protect_words();
 DROP TRIGGER audit_words_are_drawn_here ON audit_words;
 DROP FUNCTION audit_draw_words();
